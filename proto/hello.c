@@ -101,6 +101,8 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
         lineage_decode(pb_get_optional_bytes(in->has_lineage, &in->lineage));
     hello->zookeeper_committed =
         zxid_make(in->committed_epoch, in->committed_counter);
+    hello->client_address =
+        pb_get_optional_bytes(in->has_client_address, &in->client_address);
     return 0;
 }
 
@@ -149,6 +151,13 @@ void hello_encode(const struct hello *hello, struct buf *out)
         to.committed_counter = zxid_counter(hello->zookeeper_committed);
         to.has_committed_epoch = to.has_committed_counter = true;
         to.has_committed_epoch = to.has_committed_counter =
+            HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
+            HELLO_SIZE_MAX;
+    }
+    if (to.has_refused == 0 && hello->client_address.len > 0) {
+        pb_set_optional_bytes(&to.has_client_address, &to.client_address,
+                              hello->client_address);
+        to.has_client_address =
             HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
             HELLO_SIZE_MAX;
     }

@@ -58,6 +58,9 @@ struct net_peer_info {
     /* The source address of the server's quorum link if it replicates from this
      * server without being a member, and otherwise "". */
     char non_member_address[64];
+    /* The client address that the server last announced, or NULL. It is valid
+     * until the end of the wake-up. */
+    const char *client_address;
     uint64_t unsent[PEER_LINKS_COUNT]; /* bytes queued on each link */
     uint64_t bytes_in, bytes_out, connects, refused;
     enum peer_mismatch mismatch; /* the cause of a recent refusal */

@@ -203,6 +203,7 @@ static int query_hosts(const char *hosts, const struct secure *secure,
         struct server *server = &servers->items[i];
 
         format_address(&names[i], server->address, sizeof(server->address));
+        server->port = names[i].port;
         if (!reuse_earlier_status(earlier, server)) {
             queries[count++] = (struct status_query){.server = server,
                                                      .name = &names[i],
@@ -271,11 +272,12 @@ static bool serves_as_member(const struct server *server, uint64_t number,
  * same member from `named`, which lists the servers in the connect string. A
  * client may reach a member only through a forwarded port or a proxy. */
 static void use_named_addresses(const struct servers *named,
-                                struct servers *servers, const char *members)
+                                struct servers *servers, const char *members,
+                                const char *located)
 {
     for (size_t i = 0; i < servers->count; i++) {
         struct server *server = &servers->items[i];
-        uint64_t number = members_find_server_id(members, server->address);
+        uint64_t number = members_find_server_id(located, server->address);
 
         for (size_t k = 0; k < named->count && !server->state.answered; k++) {
             if (serves_as_member(&named->items[k], number, members)) {
@@ -408,6 +410,44 @@ static bool update_known_membership(const struct servers *servers, char **known)
     return true;
 }
 
+/* Adds the client addresses that the servers have announced to the lines of
+ * *located, which is the membership `known` with the addresses found so far.
+ * Returns true if any address was added. */
+static bool locate_members(const struct servers *servers, const char *hosts,
+                           const char *known, char **located)
+{
+    size_t before = strlen(*located);
+
+    /* The user may have listed addresses that only the user can reach. */
+    if (members_are_listed(known, hosts)) {
+        return false;
+    }
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
+        const char *announced = server->state.report.client_addresses;
+        struct buf text = {0};
+
+        if (announced[0] != '\0' && server->members != NULL &&
+            members_share_server(server->members, known)) {
+            members_add_client_addresses(
+                *located, announced, server->state.number, server->port, &text);
+            mem_free(*located);
+            *located = text_copy(buf_bytes(&text));
+            buf_deinit(&text);
+        }
+    }
+    return strlen(*located) > before;
+}
+
+/* Initializes *located for a new membership. */
+static void relocate_members(const struct servers *servers, const char *hosts,
+                             const char *known, char **located)
+{
+    mem_free(*located);
+    *located = mem_copy_text(known);
+    (void)locate_members(servers, hosts, known, located);
+}
+
 /* Returns true if any server is serving clients and none is standalone, which
  * means that /zookeeper/config may list members. */
 static bool config_znode_may_have_members(const struct servers *servers)
@@ -457,7 +497,7 @@ static bool read_membership_znode(const struct server_access *access,
 }
 
 /* Queries all members, and repeats the discovery whenever a server reports a
- * newer membership. */
+ * newer membership or another client address. */
 static int discover_and_query_servers(const struct server_access *access,
                                       const struct secure *secure,
                                       const char *members,
@@ -466,6 +506,7 @@ static int discover_and_query_servers(const struct server_access *access,
     const char *hosts = access->client.hosts;
     char *known = mem_copy_text(members == NULL ? "" : members);
     bool by_name = known[0] == '\0';
+    char *located = NULL; /* `known` with the announced client addresses */
     struct servers named = {0};
     bool learned = true;
     size_t count = 0;
@@ -481,17 +522,24 @@ static int discover_and_query_servers(const struct server_access *access,
                          (members == NULL &&
                           read_membership_znode(access, servers, &known)));
     }
+    relocate_members(servers, hosts, known, &located);
     while (learned) {
         struct servers earlier = *servers;
         struct buf all = {0};
 
         learned = false;
-        count = members_client_addresses(known, hosts, secure != NULL, &all);
+        count = members_client_addresses(located, hosts, secure != NULL, &all);
         if (earlier.items == NULL ||
             !slice_equal_text(buf_bytes(&all), hosts)) {
             err = query_hosts(buf_text(&all), secure, access, &earlier, servers,
                               why);
-            learned = err == 0 && update_known_membership(servers, &known);
+            if (err == 0 && update_known_membership(servers, &known)) {
+                relocate_members(servers, hosts, known, &located);
+                learned = true;
+            } else {
+                learned =
+                    err == 0 && locate_members(servers, hosts, known, &located);
+            }
             if (by_name && named.items == NULL) {
                 named = earlier;
             } else {
@@ -504,13 +552,14 @@ static int discover_and_query_servers(const struct server_access *access,
         err = query_hosts(hosts, secure, access, servers, &named, why);
     }
     if (err == 0) {
-        use_named_addresses(&named, servers, known);
+        use_named_addresses(&named, servers, known, located);
         drop_wrong_port_guesses(servers, hosts, known);
         servers->newcomers = by_name ? append_non_members(&named, servers) : 0;
-        apply_membership(servers, known, count);
+        apply_membership(servers, located, count);
         health_assess(servers);
     }
     servers_deinit(&named);
+    mem_free(located);
     mem_free(known);
     return err;
 }

@@ -8,8 +8,9 @@
 
 struct server {
     char address[300]; /* "host:port" */
-    bool refused;      /* Nothing listens at the address. */
-    bool cut_off;      /* The server closed the connection without a reply. */
+    uint16_t port;
+    bool refused; /* Nothing listens at the address. */
+    bool cut_off; /* The server closed the connection without a reply. */
     bool mntr_refused;
     struct server_state state;
     /* the membership that this server reported, in the format of

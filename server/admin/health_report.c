@@ -71,6 +71,31 @@ static void fill_non_members(const struct admin_job *job,
     move_list(&list, report->non_member_list, sizeof(report->non_member_list));
 }
 
+static void fill_client_addresses(const struct admin_job *job,
+                                  struct health_report *report)
+{
+    struct net_peer_info peer;
+    struct buf list = {0};
+
+    for (size_t i = 0; i < INSPECT_MEMBERS_MAX; i++) {
+        const struct server_line *line =
+            loop_peer_info(job->loop, i, &peer)
+                ? membership_find(job->view.membership, peer.id)
+                : NULL;
+
+        /* Omit an entry that does not fit, because a part could be valid. */
+        if (line != NULL && line->client_port == 0 &&
+            peer.client_address != NULL &&
+            list.len + strlen(peer.client_address) + sizeof(", 255=") <=
+                sizeof(report->client_addresses)) {
+            buf_printf(&list, "%s%" PRIu64 "=%s", list.len > 0 ? ", " : "",
+                       server_number(peer.id), peer.client_address);
+        }
+    }
+    move_list(&list, report->client_addresses,
+              sizeof(report->client_addresses));
+}
+
 /* Returns the number of members that are not connected to this server. A leader
  * also counts the voters that are still synchronizing or cannot vote. */
 static uint64_t count_absent_members(const struct admin_job *job,
@@ -106,6 +131,7 @@ static void fill_links(const struct admin_job *job,
 
     report->members_absent = (int64_t)count_absent_members(job, server);
     fill_non_members(job, report);
+    fill_client_addresses(job, report);
     list_mismatches(job, PEER_MISMATCH_SECRET, report->auth_mismatch_servers);
     list_mismatches(job, PEER_MISMATCH_PORTS, report->port_mismatch_servers);
     list_mismatches(job, PEER_MISMATCH_VERSION,

@@ -246,6 +246,9 @@ struct peer_member {
      * after a failed connection, `replaced` holds the previous address. Either
      * host can be NULL. */
     struct server_line announced, replaced;
+    /* The client address in the server's last hello, or NULL. The entry of this
+     * server holds the address that it announces. */
+    char *client_address;
     bool runs_corral; /* the server has sent a hello to this process */
     bool foreign;     /* the server's data belongs to a different ensemble */
     struct peer_zookeeper zookeeper;

@@ -46,7 +46,10 @@ def check_rolling_restart(ensemble: Ensemble) -> None:
     for asked in (leader, follower):
         wait_for(lambda: exit_status(asked) == 0, 'status 0')
         found, = Cli(asked.hosts).json('status')
-        equal((found['whole'], found['missing']), (False, 2))
+        equal((found['whole'], found['missing']), (True, 0))
+        equal([server['server'] for server in found['servers']],
+              [member.hosts for member in ensemble.servers])
+        assert ';' not in Cli(asked.hosts)('get', '/zookeeper/config')
     restarted.stop()
     for asked in (leader, follower):
         wait_for(lambda: exit_status(asked) == 1, 'status 1')

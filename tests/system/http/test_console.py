@@ -223,12 +223,14 @@ def kill_a_server(desk: Desk) -> None:
 
 
 def know_one_server(desk: Desk) -> None:
-    """With the address of only one server, the console cannot determine the
-    health of the other servers."""
+    """With the address of only one server, the console finds the other servers
+    of Corral, but not those of ZooKeeper."""
     with Web('--servers', desk.ensemble.leader().hosts) as web:
         desk.browser.driver.get(web.url)
         desk.browser.go('ensemble')
-        desk.browser.see('Incomplete: (?s:.*)2 of the servers could not be '
+        desk.browser.see('Healthy: .*3 of 3 voters'
+                         if desk.ensemble.kind == 'corral' else
+                         'Incomplete: (?s:.*)2 of the servers could not be '
                          'checked', '.summary')
 
 

@@ -8,6 +8,7 @@ from harness.browser import Browser
 from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
+from harness.ensemble import Ensemble
 from harness.health_reports import CONDITIONS, SCENARIOS, MockEnsemble
 
 # Displays a report, and returns the dot's class and the summary's lines.
@@ -42,6 +43,25 @@ def test_the_console_displays_the_verdict_of_every_recorded_report() -> None:
                     for finding in one['findings']
                     for key in ('message', 'advice')]:
                 assert text in '\n'.join(lines), (text, lines)
+
+
+def test_a_follower_finds_servers_whose_lines_have_no_client_port() -> None:
+    with Ensemble() as ensemble:
+        ports = {member: member.enable_http() for member in ensemble.servers}
+        ensemble.start().wait_serving()
+        leader, (follower, other) = ensemble.leader(), ensemble.followers()
+        assert ';' not in ensemble.config_text(follower)
+        url = 'http://127.0.0.1:%d/' % ports[follower]
+        with contextlib.closing(Browser(url)) as page:
+            page.go('ensemble')
+            page.see('Healthy: .*3 of 3 voters', '.page .summary')
+            page.find('.dot.good')
+            page.see(leader.hosts + r'\s+leader', '.servers')
+            page.see(other.hosts + r'\s+follower', '.servers')
+            assert '--servers' not in page.text(page.find('.page .summary'))
+            other.kill()
+            page.see(other.hosts + r'\s+down', '.servers')
+            page.see('Degraded: .*2 of 3 voters', '.page .summary')
 
 
 if __name__ == '__main__':

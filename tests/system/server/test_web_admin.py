@@ -345,12 +345,12 @@ def test_endpoints_and_status_track_the_loss_of_a_quorum() -> None:
         assert status == 1 and told['serves'] and not told['whole'], told
         assert sorted(s['role'] or '-' for s in told['servers']) == \
             ['-', 'follower', 'leader'], told
-        # A single follower knows the number of other servers, but not their
-        # addresses.
+        # A single follower knows the addresses of the other servers, including
+        # the server that is down.
         status, told = corral_status(followers[1].hosts)
-        assert (status, told['whole'], told['missing']) == (1, False, 2), told
+        assert (status, told['whole'], told['missing']) == (1, False, 0), told
         told = ask(ports[followers[1].id], '/v1/ensemble').json
-        assert (told['whole'], told['missing']) == (False, 2), told
+        assert (told['whole'], told['missing']) == (False, 0), told
         followers[1].pause()
         wait_for(lambda: corral_status(leader.hosts)[0] == 7, 'no quorum')
         followers[1].kill()
