@@ -48,9 +48,9 @@ static bool belongs_to_ensemble(const struct servers *servers,
     return 2 * related > complete;
 }
 
-/* Returns NULL if there is a quorum, ZooKeeper is being replaced, or no server
- * has reported usable data. In a split brain, the epochs do not show which side
- * has the current data. */
+/* Returns NULL if there may be a quorum, ZooKeeper is being replaced, or no
+ * server has reported usable data. In a split brain, the epochs do not show
+ * which side has the current data. */
 static const struct server *find_newest_data(const struct servers *servers)
 {
     const struct server *newest = NULL;
@@ -58,7 +58,8 @@ static const struct server *find_newest_data(const struct servers *servers)
     for (size_t i = 0; i < servers_count_members(servers); i++) {
         const struct server_state *state = &servers->items[i].state;
 
-        if (servers->serves || servers->replacement != REPLACEMENT_NONE ||
+        if (servers->serves || servers->quorum_unknown ||
+            servers->replacement != REPLACEMENT_NONE ||
             state_is_in_quorum(state) || state->report.competing_leader) {
             return NULL;
         }

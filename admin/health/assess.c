@@ -131,6 +131,18 @@ static size_t count_unqueried_members(const struct servers *servers)
     return servers->serves && !leads && members == 0 ? 1 : 0;
 }
 
+/* Returns true if the servers that could not be checked because of TLS may form
+ * a quorum without the servers that replied. */
+static bool may_have_hidden_quorum(const struct servers *servers)
+{
+    size_t refusing = 0;
+
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
+        refusing += state_has_tls_failure(&servers->items[i].state);
+    }
+    return refusing > 0 && refusing + servers->missing > servers->voters / 2;
+}
+
 static void derive_facts(struct servers *servers)
 {
     int64_t archive_lost_time = 0;
@@ -157,6 +169,8 @@ static void derive_facts(struct servers *servers)
     servers->archive_gap = archive_lost_time > servers->backup_time;
     servers->refuses_writes = are_writes_refused(servers);
     servers->missing = count_unqueried_members(servers);
+    servers->quorum_unknown =
+        !servers->serves && may_have_hidden_quorum(servers);
     servers->failover = failover_assess(servers);
     servers->replacement = replacement_find_stage(servers);
 }

@@ -4,11 +4,28 @@
 #include "admin/health/failover.h"
 #include "admin/health/replacement.h"
 
+/* Returns true if the certificate of the server on this machine has expired.
+ * The operator's queries use that certificate by default. */
+static bool has_own_certificate_expired(const struct servers *servers)
+{
+    bool expired = false;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        expired |= servers->items[i].local &&
+                   servers->items[i].state.report.certificate_ended > 0;
+    }
+    return expired;
+}
+
 void causes_check_reply(const struct servers *servers,
                         struct server_state *state)
 {
     if (state->answered) {
         return;
+    }
+    if (state_has_tls_failure(state) && has_own_certificate_expired(servers)) {
+        findings_add_detail(&state->findings, FINDING_NO_REPLY_OWN_CERTIFICATE,
+                            "%s", state->failure_text);
     }
     /* A member that other servers are connected to must not be replaced. */
     findings_add_detail(&state->findings,

@@ -204,6 +204,9 @@ static int query_hosts(const char *hosts, const struct secure *secure,
 
         format_address(&names[i], server->address, sizeof(server->address));
         server->port = names[i].port;
+        server->local =
+            access->operator_link != NULL &&
+            strcmp(server->address, access->operator_link->address) == 0;
         if (!reuse_earlier_status(earlier, server)) {
             queries[count++] = (struct status_query){.server = server,
                                                      .name = &names[i],

@@ -11,6 +11,7 @@ struct server {
     uint16_t port;
     bool refused; /* Nothing listens at the address. */
     bool cut_off; /* The server closed the connection without a reply. */
+    bool local;   /* The server was queried through its operator socket. */
     bool mntr_refused;
     struct server_state state;
     /* the membership that this server reported, in the format of
@@ -46,6 +47,7 @@ enum verdict_state {
                          */
     VERDICT_DEGRADED,
     VERDICT_SPLIT_BRAIN,
+    VERDICT_UNKNOWN, /* A quorum may exist among servers that refuse TLS. */
     VERDICT_UNAVAILABLE,
 };
 
@@ -83,6 +85,9 @@ struct servers {
     /* No backup follows the last gap in a log archive. This does not affect
      * `healthy`, because a gap is no obstacle to restarting a server. */
     bool archive_gap;
+    /* No server that replied is serving clients, but the servers with which TLS
+     * failed could form a quorum. */
+    bool quorum_unknown;
     int64_t backup_time; /* when the latest backup of any server began, or 0 */
     bool refuses_writes; /* Disk space or memory is too low for writes. */
     /* A server reports that any client may change the quotas. */

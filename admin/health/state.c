@@ -228,6 +228,15 @@ bool state_supports_hlth(const char *reply)
     return major > 0 || (*rest == '.' && strtoul(rest + 1, NULL, 10) >= 3);
 }
 
+bool state_has_tls_failure(const struct server_state *state)
+{
+    return state->failure == FINDING_NO_REPLY_LOCAL_TLS_FILES ||
+           state->failure == FINDING_NO_REPLY_TLS_REQUIRED ||
+           state->failure == FINDING_NO_REPLY_TLS_CLOSED ||
+           state->failure == FINDING_NO_REPLY_CERTIFICATE_EXPIRED ||
+           state->failure == FINDING_NO_REPLY_TLS_FAILED;
+}
+
 bool state_is_serving(const struct server_state *state)
 {
     return state->role != SERVER_ROLE_NONE &&

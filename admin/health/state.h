@@ -136,6 +136,8 @@ void state_parse_version(struct server_state *state, const char *envi);
  * hlth. */
 bool state_supports_hlth(const char *reply);
 
+/* Returns true if the server is running, but the TLS connection failed. */
+bool state_has_tls_failure(const struct server_state *state);
 /* Returns true if the server accepts sessions that can write. */
 bool state_is_serving(const struct server_state *state);
 /* Returns true if the server reports the role of leader or follower. */

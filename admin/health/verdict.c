@@ -17,6 +17,7 @@ static const struct {
     [VERDICT_INCOMPLETE] = {"incomplete", "Incomplete", VERDICT_WARNING},
     [VERDICT_DEGRADED] = {"degraded", "Degraded", VERDICT_WARNING},
     [VERDICT_SPLIT_BRAIN] = {"split_brain", "Split brain", VERDICT_CRITICAL},
+    [VERDICT_UNKNOWN] = {"unknown", "Unknown", VERDICT_CRITICAL},
     [VERDICT_UNAVAILABLE] = {"unavailable", "Unavailable", VERDICT_CRITICAL},
 };
 
@@ -187,7 +188,11 @@ struct verdict verdict_decide(const struct servers *servers)
                  "Writes that add data are rejected because disk space or "
                  "memory is low.");
     }
-    if (!servers->serves) {
+    if (servers->quorum_unknown) {
+        summarize(&verdict, VERDICT_UNKNOWN,
+                  "the ensemble may be available, but its servers cannot be "
+                  "checked because the TLS connections fail.");
+    } else if (!servers->serves) {
         describe_outage(servers, &verdict);
     } else if (servers->replacement != REPLACEMENT_NONE) {
         describe_replacement(servers->replacement, &verdict);

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, Callable, Dict, Iterator, List, Optional
 
 from harness import SOURCE, named_tests, zkwire
-from harness.certificates import Authority, jaas_file, openssl
+from harness.certificates import Authority, jaas_file, openssl, validity
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
@@ -837,6 +837,30 @@ def test_the_status_blames_an_unusable_local_certificate() -> None:
             assert "this machine's TLS files" in row['advice'], row
         says(0, '3 of 3 voters', '--operator', '--tls-dir',
              ensemble.directory + '/certs/clients/admin', 'status')
+
+
+def test_an_expired_local_certificate_is_not_reported_as_an_outage() -> None:
+    with Machines(tls_dir) as ensemble:
+        for member in ensemble.servers:
+            member.start()
+        CLI('status', '--wait', '30s')
+        ensemble.servers[0].stop()
+        ca = ensemble.directory + '/certs/ca/ca'
+        own = ensemble.directory + '/certs/servers/127.0.0.1/tls'
+        openssl('x509', '-x509toreq', '-in', own + '.crt', '-key', own + '.key',
+                '-copy_extensions', 'copy', '-out', ca + '.csr')
+        openssl('x509', '-req', '-in', ca + '.csr', '-CA', ca + '.crt',
+                '-CAkey', ca + '.key', '-copy_extensions', 'copy',
+                *validity(-1), '-out', own + '.crt')
+        ensemble.servers[0].start()
+        wait_for(lambda: b'has expired; no quorum' in CLI.result('status')[1],
+                 'a server that the other servers refuse')
+        code, out, _ = CLI.result('status')
+        text = ' '.join(out.decode().split())
+        assert 'Unknown: the ensemble may be available' in text, text
+        assert text.count("this machine's certificate has expired") == 1, text
+        assert 'recovery.md' not in text and 'newest data' not in text, text
+        equal(code, 1)
 
 
 def test_a_server_removes_itself() -> None:

@@ -354,7 +354,12 @@ static void print_status(struct cli *cli, const struct servers *servers)
 
 static int exit_status(const struct servers *servers)
 {
-    if (servers->verdict.state == VERDICT_UNAVAILABLE) {
+    bool answered = false;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        answered |= servers->items[i].state.answered;
+    }
+    if (servers->verdict.state == VERDICT_UNAVAILABLE || !answered) {
         return CLI_UNREACHABLE;
     }
     return servers->healthy ? CLI_OK : CLI_FAILED;
@@ -420,6 +425,7 @@ int status_show(struct cli *cli, const struct cli_args *args)
                            ? INT64_MAX
                            : clock_monotonic_ms() + args->wait_ms;
     struct servers servers;
+    const char *state;
     int status = query_until_healthy(cli, until_ms, &servers);
 
     if (status != CLI_OK) {
@@ -431,12 +437,14 @@ int status_show(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK && servers.archive_gap && !waits) {
         status = CLI_FAILED;
     }
+    state = servers.quorum_unknown ? "in an unknown state"
+            : status == CLI_FAILED ? "degraded"
+                                   : "unavailable";
     servers_deinit(&servers);
     if (waits && status != CLI_OK) {
         (void)fflush(stdout);
         return cli_error(cli, CLI_TIMED_OUT,
-                         "status: --wait timed out: the ensemble is %s",
-                         status == CLI_FAILED ? "degraded" : "unavailable");
+                         "status: --wait timed out: the ensemble is %s", state);
     }
     return status;
 }
