@@ -158,6 +158,36 @@ static bool is_reliable(const struct server_state *state,
             state->report.quorum_certificate_ended == 0);
 }
 
+static bool lacks_quorum(const struct servers *servers,
+                         const struct server_state *leader,
+                         const struct failover *verdict)
+{
+    struct server_ids working = verdict->up;
+    size_t hung = 0;
+    uint64_t bits = 0;
+
+    if (leader == NULL ||
+        !(is_valid_count(leader->report.voters_up) ||
+          (is_valid_count(leader->synced_followers) && servers->voters > 0))) {
+        return false;
+    }
+    /* Without a list from the leader, `up` includes voters that it omits. */
+    for (size_t i = 0;
+         i < servers_count_members(servers) && leader->synced_voters.count > 0;
+         i++) {
+        const struct server_state *state = &servers->items[i].state;
+
+        hung += state->report.disk_hangs && remove_id(&working, state->number);
+    }
+    if (leader->votes.count == 0 || leader->synced_voters.count == 0) {
+        return verdict->voters_up <= verdict->voters / 2 + hung;
+    }
+    for (size_t i = 0; i < working.count; i++) {
+        bits |= members_vote_bit(&leader->votes, working.items[i]);
+    }
+    return !quorum_reached(&leader->votes.quorum, bits);
+}
+
 struct failover failover_assess(const struct servers *servers)
 {
     size_t queried = servers_count_members(servers);
@@ -168,6 +198,7 @@ struct failover failover_assess(const struct servers *servers)
     int64_t unreliable = 0;
 
     verdict.up = up;
+    verdict.lacks_quorum = lacks_quorum(servers, leader, &verdict);
     for (size_t i = 0; i < queried; i++) {
         const struct server_state *state = &servers->items[i].state;
 

@@ -31,6 +31,9 @@ struct failover {
      * keeps accepting writes. HEALTH_UNKNOWN if the leader did not reply or the
      * replies do not show the quorum. */
     int64_t tolerated_failures;
+    /* True if the leader has counted the voters that are up, and those of them
+     * whose disks respond are not a quorum. */
+    bool lacks_quorum;
 };
 
 enum replacement_stage {

@@ -146,6 +146,21 @@ static void describe_tolerance(const struct failover *failover,
               tolerance, failover->voters_up, failover->voters);
 }
 
+/* Returns true if writes wait for disks that do not respond. */
+static bool are_writes_blocked(const struct servers *servers)
+{
+    bool blocked = false;
+
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
+        const struct server_state *state = &servers->items[i].state;
+
+        blocked |=
+            findings_contain(&state->findings, FINDING_DISK_BLOCKS_WRITES) ||
+            (state->report.disk_hangs && servers->failover.lacks_quorum);
+    }
+    return blocked;
+}
+
 static void describe_service(const struct servers *servers,
                              struct verdict *verdict)
 {
@@ -158,7 +173,18 @@ static void describe_service(const struct servers *servers,
     for (size_t i = 0; i < servers->count; i++) {
         standalone |= servers->items[i].state.role == SERVER_ROLE_STANDALONE;
     }
-    if (failover->voters == 1 && servers->count > 1) {
+    if (are_writes_blocked(servers)) {
+        summarize(verdict, VERDICT_UNAVAILABLE,
+                  "writes are blocked because %s not responding.",
+                  standalone ? "the disk is" : "disks that a quorum needs are");
+    } else if (failover->lacks_quorum) {
+        /* A voter that lags or lacks a link may still acknowledge writes. */
+        summarize(verdict, VERDICT_DEGRADED,
+                  "writes may be blocked, because the leader counts only %zu "
+                  "of %zu voters as up.",
+                  failover->voters_up, failover->voters);
+        raise_severity(verdict, VERDICT_CRITICAL);
+    } else if (failover->voters == 1 && servers->count > 1) {
         summarize(
             verdict, state,
             "the ensemble has only one voter and cannot tolerate its failure.");

@@ -129,6 +129,11 @@ SCENARIOS: Dict[str, Condition] = {
     'all disks hung': {1: HUNG, 2: HUNG, 3: HUNG},
     'two disks hung': {1: dict(voters_up=1, synced_voters='1',
                                tolerated_failures=0), 2: HUNG, 3: HUNG},
+    'one voter up': {1: dict(voters_up=1, synced_voters='1',
+                             tolerated_failures=0)},
+    'one heavy voter up': {1: dict(
+        voters_up=1, synced_voters='1', tolerated_failures=0,
+        lines='group.1=1:2:3\nweight.1=3\n'), 2: HUNG, 3: HUNG},
     'unsynced follower': {1: dict(zk_synced_followers=1)},
     'restarts': {1: dict(leader_changes=7), 2: dict(uptime_ms=9)},
     'incomplete quarantine': {2: dict(damaged=1, data_complete=0,

@@ -101,6 +101,19 @@ def test_hung_disk_keeps_every_client_and_is_reported() -> None:
             equal(servers.leader(), leader)
 
 
+def test_two_hung_disks_make_the_ensemble_unavailable() -> None:
+    with Disks().running() as servers:
+        leader, (one, two) = servers.leader(), servers.followers()
+        command = [CORRAL, '-s', leader.hosts, 'status']
+        with zkwire.open_session(leader.address) as conn, \
+                servers.hang(one), servers.hang(two):
+            conn.send_request(conn.next_xid(), 'setData', path='/', data=b'')
+            wait_for(lambda: capture(command).returncode == 7, 'an outage')
+            text = capture(command).stdout
+            assert 'Unavailable: writes are blocked' in text, text
+            assert 'recovery.md' not in text, text
+
+
 def lose_power_while_ahead(role: str, absent_index: int) -> None:
     with Disks('restartWaitMs=500\n', power=True).running() as servers:
         sick = servers.with_role(role)
