@@ -12,6 +12,7 @@
 #include "admin/operator_link.h"
 #include "admin/recovery.h"
 #include "admin/tls_probe.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -137,6 +138,7 @@ static void *query_server_status(void *arg)
                             more ? (char *)mntr.data : NULL,
                             health ? (char *)hlth.data : NULL);
         state_parse_version(&server->state, buf_text(&envi));
+        server->state.received_ms = clock_wall_ms();
         server->state.runs_zookeeper = zookeeper;
         server->mntr_refused =
             !more && !health && server->state.role != SERVER_ROLE_NONE;

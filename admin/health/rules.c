@@ -9,6 +9,8 @@
 #include "base/array_size.h"
 
 #define CERTIFICATE_DAYS 14
+/* Larger than the time that a query can take. */
+#define CLOCK_SKEW_MAX_MS 60000
 #define SYNC_MS_MAX 250
 /* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated
  * without a warning. A rolling restart stays within this limit. */
@@ -204,6 +206,76 @@ static void check_archive(const struct servers *servers,
            FINDING_ARCHIVE_GAP);
 }
 
+/* ---- clocks ---- */
+
+/* Sets *offset_ms to how far the server's clock is ahead of the local clock.
+ * Returns false if the server has not reported a plausible time. */
+static bool find_clock_offset(const struct server_state *state,
+                              int64_t *offset_ms)
+{
+    if (state->report.clock_ms < 0 || state->report.clock_ms > INT64_MAX / 4) {
+        return false;
+    }
+    *offset_ms = state->report.clock_ms - state->received_ms;
+    return true;
+}
+
+/* Returns the offset of the clock with which most servers agree. In a tie, the
+ * offset that is closest to the local clock wins. */
+static int64_t find_common_offset(const struct servers *servers)
+{
+    int64_t best = 0, offset, other;
+    size_t most = 0;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        size_t agreeing = 0;
+
+        if (!find_clock_offset(&servers->items[i].state, &offset)) {
+            continue;
+        }
+        for (size_t k = 0; k < servers->count; k++) {
+            agreeing += find_clock_offset(&servers->items[k].state, &other) &&
+                        imaxabs(other - offset) <= CLOCK_SKEW_MAX_MS;
+        }
+        if (agreeing > most ||
+            (agreeing == most && imaxabs(offset) < imaxabs(best))) {
+            most = agreeing;
+            best = offset;
+        }
+    }
+    return best;
+}
+
+static void check_clock(const struct servers *servers,
+                        struct server_state *state)
+{
+    static const struct {
+        const char *name;
+        int64_t ms;
+    } units[] = {{"days", 86400000},
+                 {"hours", 3600000},
+                 {"minutes", 60000},
+                 {"seconds", 1000}};
+    int64_t skew_ms;
+    size_t unit = 0;
+
+    if (!find_clock_offset(state, &skew_ms)) {
+        return;
+    }
+    skew_ms -= find_common_offset(servers);
+    if (imaxabs(skew_ms) <= CLOCK_SKEW_MAX_MS) {
+        return;
+    }
+    while (unit + 1 < ARRAY_SIZE(units) &&
+           imaxabs(skew_ms) < 2 * units[unit].ms) {
+        unit++;
+    }
+    findings_add_detail(&state->findings, FINDING_CLOCK_DIFFERS, "%jd %s %s",
+                        (imaxabs(skew_ms) + units[unit].ms / 2) /
+                            units[unit].ms,
+                        units[unit].name, skew_ms > 0 ? "ahead of" : "behind");
+}
+
 /* ---- TLS ---- */
 
 /* Describes the effect of an expired certificate. Established connections
@@ -393,6 +465,7 @@ static void (*const rules[])(const struct servers *, struct server_state *) = {
     check_data,
     check_certificate,
     check_tls_files,
+    check_clock,
     check_elections,
     check_followers,
     /* The following rules depend on earlier findings. */

@@ -112,6 +112,7 @@ struct server_state {
     struct server_data data;
     uint64_t lock_wait_session; /* 0 if no locks are held back */
     struct server_history history;
+    int64_t received_ms; /* when the replies arrived, by the local wall clock */
     /* If the server did not reply, the kind and the text of the failure. */
     enum finding_code failure;
     char failure_text[256];

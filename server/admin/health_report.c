@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "proto/address.h"
 #include "proto/health.h"
 #include "proto/server_id.h"
@@ -282,6 +283,7 @@ static void fill_report(struct admin_job *job, struct health_report *report)
              view->wait_reason.lists[WAIT_LIST_FOREIGN]);
     SET_TEXT(report->client_advice, "%s", advice[server.client_advice]);
     report->uptime_ms = server.uptime_ms;
+    report->clock_ms = clock_wall_ms();
     report->limits_open = server.limits_open;
     report->root_open = server.root_open;
     fill_links(job, &server, report);

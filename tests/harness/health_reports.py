@@ -135,6 +135,8 @@ SCENARIOS: Dict[str, Condition] = {
         voters_up=1, synced_voters='1', tolerated_failures=0,
         lines='group.1=1:2:3\nweight.1=3\n'), 2: HUNG, 3: HUNG},
     'unsynced follower': {1: dict(zk_synced_followers=1)},
+    'wrong clock': {1: dict(clock_ms=10**12), 2: dict(clock_ms=10**12),
+                    3: dict(clock_ms=10**12 - 5 * 3600 * 1000)},
     'restarts': {1: dict(leader_changes=7), 2: dict(uptime_ms=9)},
     'incomplete quarantine': {2: dict(damaged=1, data_complete=0,
                                       data_cluster_id=None)},

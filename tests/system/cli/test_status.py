@@ -187,6 +187,17 @@ def test_status_names_the_server_with_a_slow_disk() -> None:
         assert '%d %s: check the disk' % (slow.id, slow.hosts) in text, text
 
 
+def test_status_names_the_server_whose_clock_is_wrong() -> None:
+    with NamedPorts(config=SMALL) as ensemble:
+        wrong = ensemble.servers[0]
+        clock = ShimDisk(SHIM, wrong.data_dir, power=False)
+        wrong.env.update(clock.env)
+        ensemble.start().wait_serving()
+        clock.shift_clock(3 * 24 * 3600 * 1000)
+        equal([server['warning'] for server in report(wrong).values()],
+              ['the clock is 3 days ahead of the other clocks', None, None])
+
+
 class Misaddressed(NamedPorts):
     """The zoo.cfg of a server can name unused ports instead of real ports."""
 
