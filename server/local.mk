@@ -43,6 +43,7 @@ server_libserver_a_SOURCES = \
 	server/process/notify.c server/process/notify.h \
 	server/operator_socket.c server/operator_socket.h \
 	server/process/operator.c server/process/operator.h \
+	server/maintenance/file_owners.c server/maintenance/file_owners.h \
 	server/maintenance/own_data.c server/maintenance/own_data.h \
 	server/maintenance/quorum_check.c server/maintenance/quorum_check.h \
 	server/process/oracle.c server/process/oracle.h \

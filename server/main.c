@@ -33,6 +33,7 @@
 #include "server/log/log_writer.h"
 #include "server/loop/heap.h"
 #include "server/loop/loop.h"
+#include "server/maintenance/file_owners.h"
 #include "server/maintenance/import_first.h"
 #include "server/maintenance/new_ensemble.h"
 #include "server/maintenance/own_data.h"
@@ -340,6 +341,12 @@ static int load_config(const struct options *options, struct config *config)
     }
     options_apply(options, config);
     if (options->check_file != NULL) {
+        if (!file_owners_check(config->data_dir) ||
+            (config->log_dir != NULL &&
+             strcmp(config->log_dir, config->data_dir) != 0 &&
+             !file_owners_check(config->log_dir))) {
+            return EXIT_FAILURE;
+        }
         print_config_check(config);
         return EXIT_SUCCESS;
     }
