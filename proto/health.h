@@ -21,6 +21,8 @@ enum health_audience {
     HEALTH_OPERATOR, /* A client of the operator socket. */
 };
 
+/* The fields are in the order of output. */
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding)
 struct health_report {
 #define NUMBER(name, visibility, description) int64_t name;
 #define BOOL(name, visibility, description) bool name;

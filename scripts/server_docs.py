@@ -239,7 +239,8 @@ def health_fields(root: Path) -> Entries:
 # ---- Pages ----
 
 PAGES: Dict[str, Tuple[str, List[Callable[[Path], Entries]]]] = {
-    'admin-commands.md': ('server/admin/admin-commands.md.in', [health_fields]),
+    'admin-commands.md': ('server/admin/admin-commands.md.in',
+                          [health_fields]),
     'configuration.md': ('server/config/configuration.md.in',
                          [keys, unsupported_keys]),
     'metrics.md': ('server/admin/metrics.md.in', [metrics, proxy_metrics]),

@@ -29,12 +29,12 @@ ZOOKEEPER = '3.9.3-c26634f34490bb0ea7a09cc51e05ede3b4e320ee'
 NOT_SERVING = 'This ZooKeeper instance is not currently serving requests\n'
 HEALTHY: Values = dict(
     Mode='follower', Zxid='0x200010000', Connections=1, disk_free_bytes=10**10,
-    disk_low=0, disk_slow=0, disk_hangs=0, disk_sync_latency_ms=1, memory_low=0,
-    limits_open=0, sync_ms=1, rejoins=0, leader_changes=0, uptime_ms=10**7,
-    members_absent=0, connected_voters='1, 2, 3', data_complete=1,
-    data_cluster_id='ab' * 16, data_epoch='0x2', data_zxid='0x200010000',
-    lock_wait_ms=0, damaged=0, lost=0, archive_lost_time=0, backup_time=0,
-    non_members=0, clients_loopback_only=0)
+    disk_low=0, disk_slow=0, disk_hangs=0, disk_sync_latency_ms=1,
+    memory_low=0, limits_open=0, sync_ms=1, rejoins=0, leader_changes=0,
+    uptime_ms=10**7, members_absent=0, connected_voters='1, 2, 3',
+    data_complete=1, data_cluster_id='ab' * 16, data_epoch='0x2',
+    data_zxid='0x200010000', lock_wait_ms=0, damaged=0, lost=0,
+    archive_lost_time=0, backup_time=0, non_members=0, clients_loopback_only=0)
 LEADER: Values = dict(
     Mode='leader', zk_quorum_size=3, zk_synced_followers=2, voters=3,
     voters_up=3, synced_voters='1, 2, 3', tolerated_failures=1)
@@ -123,7 +123,8 @@ SCENARIOS: Dict[str, Condition] = {
     'healthy': {},
     'all down': {1: DOWN, 2: DOWN, 3: DOWN},
     'all waiting': dict.fromkeys((1, 2, 3), waits('empty_bootstrap')),
-    'groups': {1: dict(lines='group.1=1:2\ngroup.2=3\n', tolerated_failures=0)},
+    'groups': {1: dict(lines='group.1=1:2\ngroup.2=3\n',
+                       tolerated_failures=0)},
     'leader down': {1: DOWN},
     'full leader': {1: dict(disk_low=1)},
     'all disks hung': {1: HUNG, 2: HUNG, 3: HUNG},
@@ -150,7 +151,8 @@ SCENARIOS: Dict[str, Condition] = {
     'notes': {1: dict(limits_open=1, root_open=1, lock_wait_session='0x5',
                       lock_wait_ms=4000, non_members=1,
                       non_member_list='4 10.0.0.4')},
-    'only copy': {1: waits('only_copy'), 2: waits('quorum_data_lost'), 3: DOWN},
+    'only copy': {1: waits('only_copy'), 2: waits('quorum_data_lost'),
+                  3: DOWN},
     'one server': {1: STANDALONE},
     'one full server': {1: {**STANDALONE, 'memory_low': 1}},
     'ZooKeeper': {1: {**STANDALONE, **ON_ZOOKEEPER}},

@@ -45,7 +45,8 @@ def check_text(text: str, report: Any) -> None:
     assert verdict['summary'].startswith(title + ': '), verdict
     for sentence in [verdict['summary'], *verdict['notes']] + [
             finding[key] or '' for server in report['servers']
-            for finding in server['findings'] for key in ('message', 'advice')]:
+            for finding in server['findings']
+            for key in ('message', 'advice')]:
         assert sentence in ' '.join(text.split()), (sentence, text)
 
 

@@ -847,8 +847,8 @@ def test_an_expired_local_certificate_is_not_reported_as_an_outage() -> None:
         ensemble.servers[0].stop()
         ca = ensemble.directory + '/certs/ca/ca'
         own = ensemble.directory + '/certs/servers/127.0.0.1/tls'
-        openssl('x509', '-x509toreq', '-in', own + '.crt', '-key', own + '.key',
-                '-copy_extensions', 'copy', '-out', ca + '.csr')
+        openssl('x509', '-x509toreq', '-in', own + '.crt', '-key',
+                own + '.key', '-copy_extensions', 'copy', '-out', ca + '.csr')
         openssl('x509', '-req', '-in', ca + '.csr', '-CA', ca + '.crt',
                 '-CAkey', ca + '.key', '-copy_extensions', 'copy',
                 *validity(-1), '-out', own + '.crt')
