@@ -46,7 +46,10 @@ def check_rolling_restart(ensemble: Ensemble) -> None:
     for asked in (leader, follower):
         wait_for(lambda: exit_status(asked) == 0, 'status 0')
         found, = Cli(asked.hosts).json('status')
-        equal((found['whole'], found['missing']), (False, 2))
+        equal((found['whole'], found['missing']), (True, 0))
+        equal([server['server'] for server in found['servers']],
+              [member.hosts for member in ensemble.servers])
+        assert ';' not in Cli(asked.hosts)('get', '/zookeeper/config')
     restarted.stop()
     for asked in (leader, follower):
         wait_for(lambda: exit_status(asked) == 1, 'status 1')
@@ -180,7 +183,19 @@ def test_status_names_the_server_with_a_slow_disk() -> None:
         wait_for(lambda: exit_status(leader) == 1, 'a disk that hangs')
         text = degraded_report(leader.hosts)
         assert 'Stopping a voter now can cause an outage' in text, text
-        assert 'Slow disk on server %d %s' % (slow.id, slow.hosts) in text
+        assert 'also: slow disk: write latency' in text, text
+        assert '%d %s: check the disk' % (slow.id, slow.hosts) in text, text
+
+
+def test_status_names_the_server_whose_clock_is_wrong() -> None:
+    with NamedPorts(config=SMALL) as ensemble:
+        wrong = ensemble.servers[0]
+        clock = ShimDisk(SHIM, wrong.data_dir, power=False)
+        wrong.env.update(clock.env)
+        ensemble.start().wait_serving()
+        clock.shift_clock(3 * 24 * 3600 * 1000)
+        equal([server['warning'] for server in report(wrong).values()],
+              ['the clock is 3 days ahead of the other clocks', None, None])
 
 
 class Misaddressed(NamedPorts):

@@ -1,21 +1,21 @@
 /* Discovers the servers of an ensemble and queries their status with
  * four-letter commands. ZooKeeper always allows srvr, and Corral always allows
  * hlth. If mntr is allowed, it supplies additional metrics. */
-#include "admin/servers.h"
+#include "admin/health/discover.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/portable.h"
-#include "admin/diagnose_config.h"
 #include "admin/members.h"
 #include "admin/operator_link.h"
 #include "admin/recovery.h"
 #include "admin/tls_probe.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/net/hosts.h"
 #include "io/thread.h"
@@ -49,48 +49,29 @@ static bool send_four_letter_command(const struct status_query *query,
     return came;
 }
 
-static const char advice_for_stopped_server[] =
-    "check that the server is running (systemctl status corral) and read the "
-    "end of its log; if the host is permanently lost, use 'corral server "
-    "replace'";
-
-#define ADVICE_FOR_CUT_OFF                                                    \
-    "look for the reason in the server's log, or run 'corral status' on the " \
-    "server's machine as the server's user (or with sudo for the system "     \
-    "service)"
-
-/* Returns the recommended action for a server that did not reply. */
-static const char *advice_for_no_reply(const struct status_query *query,
-                                       enum failure_cause cause)
+/* Classifies the failure of a query. */
+static enum finding_code classify_failure(const struct status_query *query,
+                                          enum failure_cause cause)
 {
     const struct operator_link *link = query->access->operator_link;
-    bool tls = query->secure != NULL;
 
     if (link != NULL && link->tls_files_unusable &&
         (cause == FAILURE_TLS || cause == FAILURE_CLOSED)) {
-        return "the server may be healthy, but this machine's TLS files are "
-               "unusable; repair these files, or add --operator --tls-dir DIR";
+        return FINDING_NO_REPLY_LOCAL_TLS_FILES;
     }
-    if (cause == FAILURE_CLOSED && !tls &&
-        tls_probe_host(query->name) == TLS_PROBE_REQUIRED) {
-        return "the port accepts only TLS; " TLS_REQUIRED_ADVICE;
+    if (cause == FAILURE_CLOSED && query->secure != NULL) {
+        return FINDING_NO_REPLY_TLS_CLOSED;
     }
     if (cause == FAILURE_CLOSED) {
-        return tls ? "the server may be at its connection limit, or the port "
-                     "may not use TLS (omit --tls-dir and the other TLS "
-                     "options); " ADVICE_FOR_CUT_OFF
-                   : "the server may be at its connection limit, or the port "
-                     "may accept only TLS (connect with --tls-dir or --tls-ca; "
-                     "see 'corral help tls'); " ADVICE_FOR_CUT_OFF;
+        return tls_probe_host(query->name) == TLS_PROBE_REQUIRED
+                   ? FINDING_NO_REPLY_TLS_REQUIRED
+                   : FINDING_NO_REPLY_CLOSED;
     }
-    if (cause != FAILURE_TLS && cause != FAILURE_CERTIFICATE_EXPIRED) {
-        return advice_for_stopped_server;
+    if (cause == FAILURE_CERTIFICATE_EXPIRED) {
+        return FINDING_NO_REPLY_CERTIFICATE_EXPIRED;
     }
-    return cause == FAILURE_CERTIFICATE_EXPIRED
-               ? "renew the certificate; see docs/operate/tls.md, "
-                 "\"Renewing a certificate\""
-               : "check the client and server certificates; see "
-                 "docs/operate/tls.md, \"TLS for clients\"";
+    return cause == FAILURE_TLS ? FINDING_NO_REPLY_TLS_FAILED
+                                : FINDING_NO_REPLY;
 }
 
 /* Returns a copy of the membership lines in a reply to hlth, which have the
@@ -122,7 +103,7 @@ static bool supports_hlth(const struct status_query *query, const char *srvr,
                 ? (char *)envi->data
                 : NULL;
     }
-    knows = reply != NULL && diagnose_supports_hlth(reply);
+    knows = reply != NULL && state_supports_hlth(reply);
     *zookeeper = reply != NULL && strstr(reply, "corral-") == NULL;
     return knows;
 }
@@ -135,12 +116,13 @@ static void *query_server_status(void *arg)
     struct failure why, ignored;
 
     if (!send_four_letter_command(query, "srvr", &srvr, &why)) {
-        diagnose_parse_replies(&server->state, "", NULL, NULL);
+        state_parse_replies(&server->state, "", NULL, NULL);
         server->state.answered = false;
         (void)snprintf(
-            server->state.problem, sizeof(server->state.problem), "%s%s",
+            server->state.failure_text, sizeof(server->state.failure_text),
+            "%s%s",
             why.cause == FAILURE_TIMEOUT ? "" : "no answer: ", why.text);
-        server->state.advice = advice_for_no_reply(query, why.cause);
+        server->state.failure = classify_failure(query, why.cause);
         server->cut_off = why.cause == FAILURE_CLOSED;
         server->refused = why.cause == FAILURE_REFUSED;
     } else {
@@ -152,10 +134,11 @@ static void *query_server_status(void *arg)
             send_four_letter_command(query, "hlth", &hlth, &ignored) &&
             strncmp((char *)hlth.data, "server\t", 7) == 0;
 
-        diagnose_parse_replies(&server->state, (char *)srvr.data,
-                               more ? (char *)mntr.data : NULL,
-                               health ? (char *)hlth.data : NULL);
-        diagnose_parse_version(&server->state, buf_text(&envi));
+        state_parse_replies(&server->state, (char *)srvr.data,
+                            more ? (char *)mntr.data : NULL,
+                            health ? (char *)hlth.data : NULL);
+        state_parse_version(&server->state, buf_text(&envi));
+        server->state.received_ms = clock_wall_ms();
         server->state.runs_zookeeper = zookeeper;
         server->mntr_refused =
             !more && !health && server->state.role != SERVER_ROLE_NONE;
@@ -222,6 +205,10 @@ static int query_hosts(const char *hosts, const struct secure *secure,
         struct server *server = &servers->items[i];
 
         format_address(&names[i], server->address, sizeof(server->address));
+        server->port = names[i].port;
+        server->local =
+            access->operator_link != NULL &&
+            strcmp(server->address, access->operator_link->address) == 0;
         if (!reuse_earlier_status(earlier, server)) {
             queries[count++] = (struct status_query){.server = server,
                                                      .name = &names[i],
@@ -259,30 +246,6 @@ static const char *find_newest_membership(const struct servers *servers)
     return found;
 }
 
-/* Returns a lower bound for the number of members that were not queried. The
- * bound is based on the size of the member list and on the leader's voter
- * count. If neither is available but the ensemble is serving, at least the
- * leader is missing. */
-static size_t count_unqueried_members(const struct servers *servers,
-                                      size_t members)
-{
-    bool leads = false;
-
-    for (size_t i = 0; i < servers->count; i++) {
-        const struct server_state *state = &servers->items[i].state;
-
-        leads |= state->role == SERVER_ROLE_LEADER ||
-                 state->role == SERVER_ROLE_STANDALONE;
-        if (state->voters > (int64_t)members) {
-            members = (size_t)state->voters;
-        }
-    }
-    if (members > servers->count) {
-        return members - servers->count;
-    }
-    return servers->serves && !leads && members == 0 ? 1 : 0;
-}
-
 /* Returns true if servers contains a server with the same ID or address. The ID
  * is compared because one server can have several addresses. */
 static bool has_server(const struct servers *servers,
@@ -304,7 +267,7 @@ static bool serves_as_member(const struct server *server, uint64_t number,
                              const char *members)
 {
     return number != 0 && server->state.number == number &&
-           (diagnose_serves_as_voter(&server->state) ||
+           (state_serves_as_voter(&server->state) ||
             server->state.role == SERVER_ROLE_OBSERVER) &&
            (server->members == NULL ||
             members_share_server(server->members, members));
@@ -314,11 +277,12 @@ static bool serves_as_member(const struct server *server, uint64_t number,
  * same member from `named`, which lists the servers in the connect string. A
  * client may reach a member only through a forwarded port or a proxy. */
 static void use_named_addresses(const struct servers *named,
-                                struct servers *servers, const char *members)
+                                struct servers *servers, const char *members,
+                                const char *located)
 {
     for (size_t i = 0; i < servers->count; i++) {
         struct server *server = &servers->items[i];
-        uint64_t number = members_find_server_id(members, server->address);
+        uint64_t number = members_find_server_id(located, server->address);
 
         for (size_t k = 0; k < named->count && !server->state.answered; k++) {
             if (serves_as_member(&named->items[k], number, members)) {
@@ -353,17 +317,9 @@ static size_t append_non_members(struct servers *named, struct servers *servers)
     servers->items = all;
     for (size_t i = 0; i < named->count; i++) {
         struct server *server = &named->items[i];
-        struct server_state *state = &server->state;
 
-        if (state->number == 0 || has_server(servers, server)) {
+        if (server->state.number == 0 || has_server(servers, server)) {
             continue;
-        }
-        if (state->role != SERVER_ROLE_NONE) {
-            (void)snprintf(
-                state->problem, sizeof(state->problem),
-                "this address is not in the ensemble's configuration");
-            state->advice = "if this is a new host, use 'corral server "
-                            "replace' or 'corral server add'";
         }
         all[servers->count++] = *server;
         server->members = NULL;
@@ -405,7 +361,7 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
     size_t kept = 0;
 
     for (size_t i = 0; i < servers->count; i++) {
-        all_running |= diagnose_all_members_connected(&servers->items[i].state);
+        all_running |= state_all_members_connected(&servers->items[i].state);
     }
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
@@ -419,65 +375,20 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
     servers->count = kept;
 }
 
-/* Corrects the advice for members that did not reply although other servers are
- * connected to them. Such a member must not be replaced. */
-static void correct_advice_for_running_members(struct server_state *states,
-                                               size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (states[i].advice == advice_for_stopped_server &&
-            failover_is_seen_running(states, count, states[i].number)) {
-            states[i].advice =
-                "the server is running and connected to the ensemble, but does "
-                "not reply at this address; check its client port, or list an "
-                "address that reaches the server in --servers";
-        }
-    }
-}
-
-/* Diagnoses each server and computes the status of the ensemble as a whole. */
-static void diagnose_servers(struct servers *servers, const char *members,
+/* Adds what only the membership shows, such as the IDs of silent servers. */
+static void apply_membership(struct servers *servers, const char *members,
                              size_t members_count)
 {
-    struct server_state *states =
-        MEM_ARRAY(struct server_state, servers->count + 1);
-
     for (size_t i = 0; i < servers->count; i++) {
-        states[i] = servers->items[i].state;
-        if (states[i].number == 0) {
-            states[i].number =
-                members_find_server_id(members, servers->items[i].address);
+        struct server *server = &servers->items[i];
+
+        if (server->state.number == 0) {
+            server->state.number =
+                members_find_server_id(members, server->address);
         }
     }
-    servers->serves = diagnose_ensemble(states, servers->count);
-    servers->refuses_writes =
-        diagnose_are_writes_refused(states, servers->count);
-    servers->missing =
-        count_unqueried_members(servers, members_count + servers->newcomers);
+    servers->members = members_count;
     servers->voters = members_count_voters(members);
-    servers->failover =
-        failover_assess(states, servers->count - servers->newcomers,
-                        members_count, servers->voters);
-    correct_advice_for_running_members(states,
-                                       servers->count - servers->newcomers);
-    if (servers->missing > 0 ||
-        servers->failover.voters_up < servers->failover.voters) {
-        diagnose_absent_members(states, servers->count);
-    }
-    servers->archive_gap = diagnose_archives(states, servers->count);
-    diagnose_refused_handshakes(states, servers->count);
-    diagnose_loopback_clients(states, servers->count);
-    servers->replacement =
-        diagnose_replacement(states, servers->count, servers->voters);
-    servers->healthy = true;
-    for (size_t i = 0; i < servers->count; i++) {
-        servers->items[i].state = states[i];
-        servers->limits_open |= states[i].limits_open;
-        servers->root_open |= states[i].root_open;
-        servers->healthy &= states[i].problem[0] == '\0';
-    }
-    servers->whole = servers->healthy && servers->missing == 0;
-    mem_free(states);
 }
 
 void servers_deinit(struct servers *servers)
@@ -502,6 +413,44 @@ static bool update_known_membership(const struct servers *servers, char **known)
     mem_free(*known);
     *known = mem_copy_text(found);
     return true;
+}
+
+/* Adds the client addresses that the servers have announced to the lines of
+ * *located, which is the membership `known` with the addresses found so far.
+ * Returns true if any address was added. */
+static bool locate_members(const struct servers *servers, const char *hosts,
+                           const char *known, char **located)
+{
+    size_t before = strlen(*located);
+
+    /* The user may have listed addresses that only the user can reach. */
+    if (members_are_listed(known, hosts)) {
+        return false;
+    }
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
+        const char *announced = server->state.report.client_addresses;
+        struct buf text = {0};
+
+        if (announced[0] != '\0' && server->members != NULL &&
+            members_share_server(server->members, known)) {
+            members_add_client_addresses(
+                *located, announced, server->state.number, server->port, &text);
+            mem_free(*located);
+            *located = text_copy(buf_bytes(&text));
+            buf_deinit(&text);
+        }
+    }
+    return strlen(*located) > before;
+}
+
+/* Initializes *located for a new membership. */
+static void relocate_members(const struct servers *servers, const char *hosts,
+                             const char *known, char **located)
+{
+    mem_free(*located);
+    *located = mem_copy_text(known);
+    (void)locate_members(servers, hosts, known, located);
 }
 
 /* Returns true if any server is serving clients and none is standalone, which
@@ -553,7 +502,7 @@ static bool read_membership_znode(const struct server_access *access,
 }
 
 /* Queries all members, and repeats the discovery whenever a server reports a
- * newer membership. */
+ * newer membership or another client address. */
 static int discover_and_query_servers(const struct server_access *access,
                                       const struct secure *secure,
                                       const char *members,
@@ -562,6 +511,7 @@ static int discover_and_query_servers(const struct server_access *access,
     const char *hosts = access->client.hosts;
     char *known = mem_copy_text(members == NULL ? "" : members);
     bool by_name = known[0] == '\0';
+    char *located = NULL; /* `known` with the announced client addresses */
     struct servers named = {0};
     bool learned = true;
     size_t count = 0;
@@ -577,17 +527,24 @@ static int discover_and_query_servers(const struct server_access *access,
                          (members == NULL &&
                           read_membership_znode(access, servers, &known)));
     }
+    relocate_members(servers, hosts, known, &located);
     while (learned) {
         struct servers earlier = *servers;
         struct buf all = {0};
 
         learned = false;
-        count = members_client_addresses(known, hosts, secure != NULL, &all);
+        count = members_client_addresses(located, hosts, secure != NULL, &all);
         if (earlier.items == NULL ||
             !slice_equal_text(buf_bytes(&all), hosts)) {
             err = query_hosts(buf_text(&all), secure, access, &earlier, servers,
                               why);
-            learned = err == 0 && update_known_membership(servers, &known);
+            if (err == 0 && update_known_membership(servers, &known)) {
+                relocate_members(servers, hosts, known, &located);
+                learned = true;
+            } else {
+                learned =
+                    err == 0 && locate_members(servers, hosts, known, &located);
+            }
             if (by_name && named.items == NULL) {
                 named = earlier;
             } else {
@@ -600,12 +557,14 @@ static int discover_and_query_servers(const struct server_access *access,
         err = query_hosts(hosts, secure, access, servers, &named, why);
     }
     if (err == 0) {
-        use_named_addresses(&named, servers, known);
+        use_named_addresses(&named, servers, known, located);
         drop_wrong_port_guesses(servers, hosts, known);
         servers->newcomers = by_name ? append_non_members(&named, servers) : 0;
-        diagnose_servers(servers, known, count);
+        apply_membership(servers, located, count);
+        health_assess(servers);
     }
     servers_deinit(&named);
+    mem_free(located);
     mem_free(known);
     return err;
 }
