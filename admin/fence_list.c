@@ -7,9 +7,10 @@
 
 #include <cJSON.h>
 
-#include "base/mem.h"
 #include "admin/json.h"
+#include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/restore_znode.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
 #include "proto/path.h"
@@ -354,4 +355,29 @@ void listed_fence_write_json(const struct listed_fence *fence, bool counted,
         json_close(json, '}');
     }
     json_close(json, ']');
+}
+
+struct levels_call {
+    struct waiter *waiter;
+    int levels;
+};
+
+static void on_fence_levels(void *arg, int code,
+                            const struct corral_entry *entry, int fence_levels)
+{
+    struct levels_call *call = arg;
+
+    (void)entry;
+    call->levels = fence_levels;
+    waiter_complete_with_code(call->waiter, code);
+}
+
+int fence_levels_read_wait(struct corral *client, const char *path, int *levels)
+{
+    struct levels_call call = {.waiter = waiter_create()};
+    int code = client_get_znode(client, path, on_fence_levels, &call);
+
+    code = waiter_wait_and_release(call.waiter, code, NULL);
+    *levels = code == CORRAL_OK ? call.levels : -1;
+    return code;
 }

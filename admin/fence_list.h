@@ -64,6 +64,11 @@ int fence_list_read_wait(struct corral *client, const char *path,
 /* Completes with CORRAL_NO_NODE if the ensemble has no fences. Unlike the other
  * functions, this function also works for a client with a chroot. */
 int fence_list_probe(struct corral *client, corral_done_fn *done, void *arg);
+/* Stores the distance from an existing znode up to its innermost enforced
+ * subtree ACL, or -1 if there is none or the request fails. Any client that may
+ * read the znode can ask. Returns the client's result code. */
+int fence_levels_read_wait(struct corral *client, const char *path,
+                           int *levels);
 void fence_list_deinit(struct fence_list *list);
 /* Returns the fence with the given path and kind, or NULL if there is none. */
 struct listed_fence *fence_list_find(const struct fence_list *list,

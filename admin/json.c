@@ -120,16 +120,21 @@ void json_error_with_message(struct json *json, int code, const char *message)
     json_text(json, "message", message);
 }
 
-void json_error(struct json *json, int code, const char *about)
+const char *describe_error(int code)
 {
     const char *reason = corral_reason();
+
+    return *reason != '\0' ? reason
+           : code == CORRAL_QUOTA_EXCEEDED
+               ? "quota exceeded, or a server's disk or memory is full"
+               : corral_code_text(code);
+}
+
+void json_error(struct json *json, int code, const char *about)
+{
     struct buf message = {0};
 
-    buf_append_text(&message,
-                    *reason != '\0' ? reason
-                    : code == CORRAL_QUOTA_EXCEEDED
-                        ? "quota exceeded, or a server's disk or memory is full"
-                        : corral_code_text(code));
+    buf_append_text(&message, describe_error(code));
     if (about != NULL) {
         buf_printf(&message, ": %s", about);
     }

@@ -22,6 +22,9 @@ void json_acl(struct json *json, const char *key, const struct corral_acl *acl,
               size_t count, bool with_perms);
 /* Writes the limits of the quota, omitting any that are not set. */
 void json_quota(struct json *json, const struct quota *quota);
+/* Returns corral_reason() for the error that has just occurred, or else the
+ * description of its code. */
+const char *describe_error(int code);
 /* Writes the fields "error", "code" and "message". about is appended to the
  * message unless it is NULL. */
 void json_error(struct json *json, int code, const char *about);

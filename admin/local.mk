@@ -17,18 +17,34 @@ admin_libadmin_a_SOURCES = \
 	admin/redact.c admin/redact.h \
 	admin/find_results.c admin/find_results.h \
 	admin/history_json.c admin/history_json.h \
+	admin/import/copy.c \
+	admin/import/export_format.c admin/import/export_format.h \
+	admin/import/import.c admin/import/import.h \
+	admin/import/import_atomic.c \
+	admin/import/import_fences.c \
+	admin/import/import_internal.h \
+	admin/import/import_nodes.c \
+	admin/import/import_parents.c \
+	admin/import/import_servers.c \
+	admin/import/input.c admin/import/input.h \
+	admin/import/move.c admin/import/move.h \
+	admin/import/parents.c admin/import/parents.h \
 	admin/json.c admin/json.h \
+	admin/line_reader.c admin/line_reader.h \
 	admin/load_merge.c admin/load_merge.h \
 	admin/lock_queue.c admin/lock_queue.h \
 	admin/members.c admin/members.h \
 	admin/pagers.c admin/pagers.h \
 	admin/password.c admin/password.h \
+	admin/path_text.c admin/path_text.h \
+	admin/pipeline.c admin/pipeline.h \
 	admin/plan_json.c admin/plan_json.h \
 	admin/quota.c admin/quota.h \
 	admin/reports.c admin/reports.h \
 	admin/search.c admin/search.h \
 	admin/security_options.c admin/security_options.h \
 	admin/operator_link.c admin/operator_link.h \
+	admin/task.c admin/task.h \
 	admin/tls_probe.c admin/tls_probe.h \
 	admin/tls_upgrade.c admin/tls_upgrade.h \
 	admin/server_client.c admin/server_client.h \
@@ -39,4 +55,4 @@ admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(CJSON_CFLAGS)
 admin_libs = admin/libadmin.a $(client_libs) $(proto_libs) \
 	$(CJSON_LIBS)
-EXTRA_DIST += admin/README
+EXTRA_DIST += admin/README admin/import/README

@@ -88,7 +88,10 @@ enum http_route_flags {
     HTTP_PUBLIC = 2,
     /* Reply with 403 if http_settings.admit_private refuses the request. */
     HTTP_PRIVATE = 4,
+    /* Accept request bodies of up to HTTP_UPLOAD_MAX bytes. */
+    HTTP_UPLOAD = 8,
 };
+#define HTTP_UPLOAD_MAX ((size_t)32 << 20)
 /* Registers fn for requests whose path equals prefix or lies below it. The
  * longest matching prefix wins, so "/" is the fallback. Must be called before
  * http_start(). */
@@ -147,6 +150,9 @@ const char *http_header(const struct http_request *request, const char *name);
 const char *http_header_at(const struct http_request *request, const char *name,
                            size_t n);
 struct slice http_body(const struct http_request *request);
+/* Transfers the body to the caller, who must free it. The handler must then
+ * report its size with http_set_handler_memory(). */
+struct buf http_take_body(struct http_request *request);
 /* Returns the client's IP address as text, such as "192.0.2.7" or
  * "2001:db8::7". */
 const char *http_client_ip(const struct http_request *request);

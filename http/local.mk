@@ -31,7 +31,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/gateway.c http/gateway/gateway.h \
 	http/gateway/gateway_internal.h \
 	http/gateway/history_calls.h \
-	http/gateway/input.c http/gateway/input.h \
+	http/gateway/import.c \
 	http/gateway/load.c \
 	http/gateway/lock_queue.c \
 	http/gateway/locks.c \
@@ -43,9 +43,12 @@ http_libgateway_a_SOURCES = \
 	http/gateway/session.c \
 	http/gateway/sessions.c \
 	http/gateway/subtree.c \
+	http/gateway/transfer.c http/gateway/transfer.h \
+	http/gateway/transfer_reply.c \
 	http/gateway/tree_delete.c \
 	http/gateway/watch.c \
-	http/gateway/whoami.c
+	http/gateway/whoami.c \
+	http/gateway/worker_client.c http/gateway/worker_client.h
 http_libgateway_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(CJSON_CFLAGS)
 gateway_libs = http/libgateway.a $(http_libs) $(admin_libs)
 http_libs = http/libhttp.a $(threads_libs) $(tls_libs) proto/libproto.a \

@@ -45,6 +45,10 @@ void http_request_destroy(struct http_request *request)
 static int check_body_length(const struct http_request *request, uint64_t size,
                              const char **why)
 {
+    if (request->route != NULL && (request->route->flags & HTTP_UPLOAD) != 0) {
+        *why = "the file is larger than 32 MB; use 'corral import' instead";
+        return size <= HTTP_UPLOAD_MAX ? 0 : 413;
+    }
     if (size <= request->http->settings.body_max) {
         return 0;
     }
@@ -310,6 +314,14 @@ const char *http_header_at(const struct http_request *request, const char *name,
 struct slice http_body(const struct http_request *request)
 {
     return buf_bytes(&request->body);
+}
+
+struct buf http_take_body(struct http_request *request)
+{
+    struct buf body = request->body;
+
+    request->body = (struct buf){0};
+    return body;
 }
 
 const char *http_client_ip(const struct http_request *request)

@@ -70,7 +70,7 @@ bool deletion_trace_back(struct deletion *deletion,
     first = deletion->first;
     if (first != NULL) {
         if (entry->kind == CORRAL_ENTRY_GAP ||
-            first->time - entry->time > DELETION_PAUSE_MAX_MS) {
+            first->time - entry->time > deletion->pause_ms) {
             return false;
         }
         if (entry->session != first->session) {

@@ -7,9 +7,7 @@
 
 #include "base/arena.h"
 
-/* The longest pause between two deletions that are considered part of the same
- * recursive deletion. */
-#define DELETION_PAUSE_MAX_MS 5000
+#define DELETION_PAUSE_MS 5000 /* the default of deletion.pause_ms */
 
 /* The deletions of one transaction. */
 struct deletion_txn {
@@ -18,8 +16,12 @@ struct deletion_txn {
     bool numbered; /* one of the others is a sequential znode */
 };
 
-/* The state of a search. The caller zeroes it before the first entry. */
+/* The state of a search. The caller sets pause_ms and zeroes the other fields.
+ */
 struct deletion {
+    /* The longest pause between two deletions that are considered part of the
+     * same recursive deletion. */
+    int64_t pause_ms;
     /* The earliest change that is known to belong to the deletion, or NULL. */
     const struct corral_entry *first;
     int64_t last_zxid; /* the last transaction of the deletion, or 0 */

@@ -87,6 +87,7 @@ struct plan {
     struct corral_step *steps;
     struct plan_row **work; /* the rows to apply, in order */
     size_t work_count;
+    bool keeps_acls;     /* the plan changes no ACL of an existing znode */
     bool keeps_existing; /* the plan overwrites no re-created znode */
     size_t transactions; /* the number of batches */
     size_t batch_bytes_max;

@@ -35,7 +35,7 @@ struct plan_reader {
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
 };
 
-SIZED_ASSERT_NO_PADDING(struct corral_plan_options, unused);
+SIZED_ASSERT_NO_PADDING(struct corral_plan_options, pause_ms);
 
 static void fail_plan(struct plan_reader *job, int code, const char *reason)
 {
@@ -625,8 +625,8 @@ static void handle_deletions_page(struct plan_reader *job,
         job->question.depth = CORRAL_ALL_DEPTHS;
         job->question.at = cause != NULL ? cause->zxid : plan->out.base;
         job->question.since_time = cause == NULL ? 0
-                                   : cause->time > DELETION_PAUSE_MAX_MS
-                                       ? cause->time - DELETION_PAUSE_MAX_MS
+                                   : cause->time > deletion->pause_ms
+                                       ? cause->time - deletion->pause_ms
                                        : 1;
         send_query(job, job->path, NULL);
     } else if (cause != NULL) {
@@ -713,9 +713,9 @@ static int check_options(const struct corral_plan_options *options)
         return reason_bad_arguments(
             "a revert requires a point in time in the past");
     }
-    return options->base < 0 || options->unused != 0
+    return options->base < 0 || options->pause_ms < 0
                ? reason_bad_arguments(
-                     "`base` must not be negative, and `unused` must be 0")
+                     "`base` and `pause_ms` must not be negative")
                : CORRAL_OK;
 }
 
@@ -744,13 +744,17 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     plan = plan_create();
     plan->has_system = client->chroot_len == 0;
     plan->keeps_existing = options.kind != CORRAL_PLAN_REVERT;
+    plan->keeps_acls = options.keep_acls != 0;
     plan->client = client;
     plan->done = done;
     plan->arg = arg;
     job = ARENA_NEW(plan->arena, struct plan_reader, 1);
     *job = (struct plan_reader){.plan = plan,
                                 .path = entries_copy_text(plan->arena, path),
-                                .options = options};
+                                .options = options,
+                                .deletion.pause_ms = options.pause_ms != 0
+                                                         ? options.pause_ms
+                                                         : DELETION_PAUSE_MS};
     code = corral_sync(client, path, on_synced, job);
     if (code != CORRAL_OK) {
         corral_plan_free(&plan->out);

@@ -170,7 +170,7 @@ static enum corral_why delete_skip_reason(const struct corral_entry *after,
  * and after the undone change and still exists. The data and the ACL are
  * compared separately and by content rather than by version, so that a series
  * of changes can be undone one at a time, newest first. */
-static void add_update_steps(struct plan_row *row)
+static void add_update_steps(const struct plan *plan, struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];
     const struct corral_entry *after = row->states[PLAN_AFTER];
@@ -200,7 +200,8 @@ static void add_update_steps(struct plan_row *row)
                      ? CORRAL_WHY_CHANGED
                      : entry_missing_data_reason(then));
     }
-    if ((changed & ENTRIES_ANY_ACL) != 0 && (wanted & ENTRIES_ANY_ACL) != 0) {
+    if (!plan->keeps_acls && (changed & ENTRIES_ANY_ACL) != 0 &&
+        (wanted & ENTRIES_ANY_ACL) != 0) {
         add_step(row, CORRAL_STEP_SET_ACL,
                  (since & (ENTRIES_ANY_ACL | CORRAL_DIFFERS_REPLACED)) != 0
                      ? CORRAL_WHY_CHANGED
@@ -237,7 +238,7 @@ static void add_row_steps(const struct plan *plan, struct plan_row *row)
     } else if (now == NULL) {
         add_step(row, CORRAL_STEP_CREATE, create_skip_reason(row));
     } else if (after != NULL) {
-        add_update_steps(row);
+        add_update_steps(plan, row);
     } else if ((entries_difference_mask(then, now) &
                 ~CORRAL_DIFFERS_REPLACED) != 0) {
         add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_CHANGED);

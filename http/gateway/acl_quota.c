@@ -1,10 +1,10 @@
 /* Implements /v1/acl and /v1/quota. */
 #include <string.h>
 
-#include "base/mem.h"
+#include "admin/import/input.h"
 #include "admin/quota.h"
+#include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/input.h"
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
@@ -37,7 +37,7 @@ void api_acl_get(struct call *call)
 
 static void set_acl(struct call *call, int32_t version)
 {
-    cJSON *json = input_parse_body(call);
+    cJSON *json = call_parse_body(call);
     struct corral_acl_list acl;
     struct buf why = {0};
 
@@ -149,7 +149,7 @@ static bool validate_quota_body(const struct call *call, cJSON *json,
 
 void api_quota_set(struct call *call)
 {
-    cJSON *json = check_quota_path(call) ? input_parse_body(call) : NULL;
+    cJSON *json = check_quota_path(call) ? call_parse_body(call) : NULL;
     struct buf why = {0};
 
     if (json == NULL) {

@@ -2,6 +2,7 @@
  * numeric query parameters. */
 #include <string.h>
 
+#include "admin/import/input.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/reason.h"
@@ -243,4 +244,17 @@ bool call_parse_number(struct call *call, const char *name, int64_t least,
         call_free(call);
     }
     return valid;
+}
+
+cJSON *call_parse_body(struct call *call)
+{
+    const char *reason = NULL;
+    cJSON *json = input_parse_text(http_body(call->request), &reason);
+    struct buf why = {0};
+
+    if (json == NULL) {
+        buf_printf(&why, "invalid request body: %s", reason);
+        call_refuse_input(call, "BAD_ARGUMENTS", &why);
+    }
+    return json;
 }

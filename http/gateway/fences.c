@@ -2,13 +2,13 @@
  * (fences). */
 #include <string.h>
 
+#include "admin/fence_change.h"
+#include "admin/import/input.h"
+#include "admin/password.h"
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
-#include "admin/fence_change.h"
-#include "admin/password.h"
 #include "client-lib/caller.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/input.h"
 #include "proto/path.h"
 
 /* Replies with 400 and returns false if the gateway uses a chroot or if
@@ -211,7 +211,7 @@ static bool is_dry_run_request(const struct call *call)
 
 void api_fences_put(struct call *call)
 {
-    cJSON *json = input_parse_body(call);
+    cJSON *json = call_parse_body(call);
     struct corral_acl_list acl;
     struct buf why = {0};
 

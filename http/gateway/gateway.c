@@ -15,6 +15,8 @@
 #include "http/csrf.h"
 #include "http/gateway/gateway_internal.h"
 
+#define API_PREFIX "/v1"
+
 /* The inputs that a route accepts in addition to its query parameters. */
 enum route_inputs {
     /* An optional znode path after the route name. The default is "/". */
@@ -54,6 +56,10 @@ static const struct route {
      "name text kind owner larger smaller children older newer unchanged "
      "changed_within"},
     {"export", HTTP_GET, PATH, api_export_get, "stat force fenced at"},
+    {"import", HTTP_POST, BODY, api_import_post,
+     "to under skip-existing overwrite no-acl no-subtree-acls keep-numbers "
+     "renumber"},
+    {"copy", HTTP_POST, REQUIRED_PATH | BODY, api_copy_post, "to move"},
     {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
     {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set,
      "version"},
@@ -70,10 +76,11 @@ static const struct route {
     {"diff", HTTP_GET, PATH, api_diff_get, "at to recursive nodata"},
     {"undo", HTTP_GET, PATH, api_undo, "zxid nodata"},
     {"undo", HTTP_POST, PATH, api_undo, "zxid base nodata"},
-    {"revert", HTTP_GET, REQUIRED_PATH, api_revert, "at recursive nodata"},
+    {"revert", HTTP_GET, REQUIRED_PATH, api_revert,
+     "at recursive nodata keep_acls"},
     {"revert", HTTP_POST, REQUIRED_PATH, api_revert,
-     "at recursive base nodata"},
-    {"undelete", HTTP_GET, REQUIRED_PATH, api_undelete, "at nodata"},
+     "at recursive base nodata keep_acls"},
+    {"undelete", HTTP_GET, REQUIRED_PATH, api_undelete, "at nodata pause"},
     {"undelete", HTTP_POST, REQUIRED_PATH, api_undelete, "at base nodata"},
     {"forget", HTTP_POST, REQUIRED_PATH, api_forget_post, "recursive"},
     {"sync", HTTP_POST, PATH, api_sync_post, ""},
@@ -109,7 +116,8 @@ static const struct {
 static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
     "history addresses refused trial state recursive values deleted force "
-    "fenced";
+    "fenced skip-existing overwrite no-acl no-subtree-acls keep-numbers "
+    "renumber move keep_acls";
 static const char lists[] = "path tree";
 /* Values that turn a flag on. An HTML checkbox sends "on". */
 static const char flag_values[] = "1 true t yes y on enabled";
@@ -344,7 +352,7 @@ static bool check_request_admitted(const struct gateway *gateway,
 static void on_request(void *arg, struct http_request *request)
 {
     struct gateway *gateway = arg;
-    const char *name = http_path_rest(request);
+    const char *name = http_path(request) + strlen(API_PREFIX);
     const struct route *route;
     struct api_session *session;
     struct call *call;
@@ -420,10 +428,13 @@ struct gateway *gateway_create(struct http *http,
     list_init(&gateway->sessions);
     list_init(&gateway->ended_sessions);
     list_init(&gateway->report_jobs);
+    list_init(&gateway->transfers);
     gateway->sweep = event_new(http_event_base(http), -1, EV_PERSIST,
                                on_sweep_timer, gateway);
     CHECK(gateway->sweep != NULL && event_add(gateway->sweep, &second) == 0);
-    http_route(http, "/v1", HTTP_PRIVATE, on_request, gateway);
+    http_route(http, API_PREFIX, HTTP_PRIVATE, on_request, gateway);
+    http_route(http, API_PREFIX "/import", HTTP_PRIVATE | HTTP_UPLOAD,
+               on_request, gateway);
     return gateway;
 }
 
@@ -474,6 +485,7 @@ static void begin_gateway_shutdown(void *arg)
         status_poll_cancel(&gateway->ensembles[i].status_polls[1]);
     }
     api_reports_cancel_all(gateway);
+    transfers_abandon_all(gateway);
     /* Count one extra session while ending them all. Otherwise, freeing the
      * last session would post the semaphore that gateway_stop() waits on, and
      * the code below would post it again. */

@@ -13,12 +13,12 @@
 #include <corral/corral.h>
 #include <stdatomic.h>
 
-#include "base/list.h"
 #include "admin/fence_list.h"
 #include "admin/json.h"
 #include "admin/pagers.h"
 #include "admin/redact.h"
 #include "admin/reports.h"
+#include "base/list.h"
 #include "http/csrf.h"
 #include "http/gateway/background.h"
 #include "http/gateway/gateway.h"
@@ -75,6 +75,9 @@ struct gateway {
     struct list report_jobs;
     /* the number of report collections, and how many of them are running */
     size_t report_jobs_count, report_jobs_running;
+    /* the running imports, copies and moves (transfer.c) */
+    struct list transfers;
+    size_t transfers_count;
     /* the number of diffs and plans that are being computed (plans.c) */
     size_t comparing_count;
     gateway_admit_fn *admit; /* NULL admits every request */
@@ -138,6 +141,9 @@ struct api_session *api_session_find(struct gateway *gateway,
  * The "timeout" query parameter sets the session timeout. */
 struct api_session *api_session_create(struct gateway *gateway,
                                        struct http_request *request);
+/* Returns the client options that all sessions of the ensemble's callers start
+ * from. */
+struct corral_options api_session_options(const struct ensemble *ensemble);
 void api_session_release(struct api_session *session);
 /* Removes the session from the gateway so that no new call can use it. The
  * session is closed when its last call completes. */
@@ -264,6 +270,9 @@ bool call_parse_number(struct call *call, const char *name, int64_t least,
  */
 bool request_parse_number(struct http_request *request, const char *name,
                           int64_t least, int64_t most, int64_t *value);
+/* Parses the request body like input_parse_text(). On failure, replies with 400
+ * and returns NULL. */
+struct cJSON *call_parse_body(struct call *call);
 
 /* ---- conditions.c: If-Match, If-None-Match, ?version= -------------------- */
 
@@ -289,6 +298,7 @@ call_fn api_node_get, api_node_create, api_node_set, api_node_delete;
 call_fn api_children_get, api_count_get;
 call_fn api_find_get, api_du_get;
 call_fn api_tree_get, api_tree_delete, api_export_get;
+call_fn api_import_post, api_copy_post;
 call_fn api_acl_get, api_acl_set, api_quota_get, api_quota_set,
     api_quota_delete;
 call_fn api_fences_get, api_fences_put, api_fences_post, api_fences_delete;
@@ -350,6 +360,10 @@ void api_reports_forget(struct call *call, const struct forget_request *request,
                         reports_reply_fn *answer);
 /* Fails all pending report calls with 503, without waiting for the servers. */
 void api_reports_cancel_all(struct gateway *gateway);
+
+/* ---- transfer.c ---- */
+/* Fails all imports, copies and moves with 503, without waiting for them. */
+void transfers_abandon_all(struct gateway *gateway);
 
 /* ---- ensemble.c ---- */
 void status_poll_init(struct status_poll *status_poll);

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/import/input.h"
 #include "base/array_size.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/input.h"
 #include "proto/client.h"
 
 /* The operations to pass to corral_multi(). Their strings and data point into
@@ -304,7 +304,7 @@ static void send_ops(struct call *call, const struct ops *ops)
 
 void api_multi_post(struct call *call)
 {
-    cJSON *json = input_parse_body(call);
+    cJSON *json = call_parse_body(call);
     int count = cJSON_GetArraySize(json);
     struct ops ops = {0};
     struct buf why = {0};

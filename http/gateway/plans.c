@@ -9,6 +9,7 @@
 enum {
     /* the maximum total size of the znodes that one call compares */
     BYTES_MAX = 16 << 20,
+    PAUSE_MAX_MS = 3600 * 1000, /* limits the parameter "pause" */
     COMPARING_MAX = 8 /* the maximum number of concurrent diffs and plans */
 };
 
@@ -187,14 +188,19 @@ static void on_plan(void *arg, struct corral_plan *plan)
 static void make_plan(struct call *call, enum corral_plan_kind kind,
                       struct moment moment, int depth)
 {
-    struct corral_plan_options options = {.kind = kind,
-                                          .moment = moment.kind,
-                                          .at = moment.at,
-                                          .bytes_max = BYTES_MAX,
-                                          .cancelled = is_client_disconnected,
-                                          .depth = depth};
+    struct corral_plan_options options = {
+        .kind = kind,
+        .moment = moment.kind,
+        .at = moment.at,
+        .bytes_max = BYTES_MAX,
+        .cancelled = is_client_disconnected,
+        .depth = depth,
+        .keep_acls = http_query(call->request, "keep_acls") != NULL};
     struct moment base = {CORRAL_AT_ZXID, 0};
 
+    if (!call_parse_number(call, "pause", 1, PAUSE_MAX_MS, &options.pause_ms)) {
+        return;
+    }
     if (is_apply_request(call)) {
         if (!parse_required_zxid(
                 call, "base",

@@ -136,6 +136,20 @@ static void on_session_state(void *arg, const struct corral_event *event)
     }
 }
 
+struct corral_options api_session_options(const struct ensemble *ensemble)
+{
+    struct corral_options options = ensemble->options;
+
+    /* An in-process connection does not need TLS, and must not present the
+     * server's certificate. */
+    if (ensemble->connect != NULL) {
+        options.tls = CORRAL_TLS_OFF;
+        options.tls_ca = options.tls_cert = options.tls_key = NULL;
+        options.tls_password = NULL;
+    }
+    return options;
+}
+
 /* Creates a session and its client. user is "name:password" for digest
  * authentication, or empty. On failure, replies with an error and returns
  * NULL. */
@@ -169,12 +183,6 @@ static struct api_session *open_client(struct gateway *gateway,
     /* Apply the library's usual limit to a multi of reads too, because the
      * reply is converted to JSON in memory. */
     options.reply_size_max = 64U * 1024 * 1024;
-    /* An in-process connection does not need TLS. */
-    if (ensemble->connect != NULL) {
-        options.tls = CORRAL_TLS_OFF;
-        options.tls_ca = options.tls_cert = options.tls_key = NULL;
-        options.tls_password = NULL;
-    }
     if (corral_open(&options, &session->client) != CORRAL_OK) {
         http_error(request, 503, "SYSTEM_ERROR",
                    "cannot create a client for the ensemble: %s",
@@ -272,7 +280,7 @@ static struct api_session *open_session(struct gateway *gateway,
                                         int timeout_ms, bool shared)
 {
     const struct ensemble *ensemble = find_ensemble(gateway, request);
-    struct corral_options options = ensemble->options;
+    struct corral_options options = api_session_options(ensemble);
     struct api_session *session = NULL;
     struct buf user = {0};
 

@@ -54,12 +54,10 @@ fuzz_parsers_libs = \
 	tools/corral-config_file.$(OBJEXT) \
 	tools/corral-security_options.$(OBJEXT) \
 	tools/corral/backup/corral-backup_file.$(OBJEXT) \
-	tools/corral/backup/corral-export_format.$(OBJEXT) \
 	tools/corral/corral-args.$(OBJEXT) \
 	tools/corral/corral-names.$(OBJEXT) \
 	tools/corral/corral-settings.$(OBJEXT) \
 	tools/corral/corral-text.$(OBJEXT) \
-	tools/corral/corral-text_file.$(OBJEXT) \
 	tools/corral/corral-user_files.$(OBJEXT) \
 	tools/corral/migrate/corral-log.$(OBJEXT) \
 	tools/container/libcontainer.a tools/proxy/libproxy.a $(server_libs)

@@ -142,6 +142,35 @@ class Proxy:
         return not cut
 
 
+class Pauser(Proxy):
+    """pause_at(marker, n) delays the nth piece of a client's data that contains
+    the marker, and the rest of that connection, until resume()."""
+
+    def __init__(self, target: Tuple[str, int]) -> None:
+        self.marker, self.pieces = b'', 0
+        self.paused, self.resumed = threading.Event(), threading.Event()
+        super().__init__(target)
+
+    def pause_at(self, marker: bytes, pieces: int = 1) -> None:
+        self.paused.clear()
+        self.resumed.clear()
+        self.marker, self.pieces = marker, pieces
+
+    def wait_for_pause(self) -> None:
+        assert self.paused.wait(60), 'no client sent %r' % self.marker
+
+    def resume(self) -> None:
+        self.resumed.set()
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up' and self.pieces > 0 and self.marker in data:
+            self.pieces -= 1
+            if self.pieces == 0:
+                self.paused.set()
+                self.resumed.wait(60)
+        return super()._pass(data, sink, way)
+
+
 class Interrupter(Proxy):
     """Breaks the connection at a chosen request, and then refuses connections
     until allow() is called. The attribute lost_request holds that request."""

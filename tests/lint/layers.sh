@@ -120,6 +120,7 @@ for topic in '' /cache /common /lock /partition /queue; do
     check client-lib/recipes$topic 'base proto client-lib' '*'
 done
 check admin 'base io proto client-lib admin' '*'
+check admin/import 'base io proto client-lib admin' '*'
 check http 'base io io/tls proto http' '*'
 check http/gateway 'base io proto client-lib admin http' '*'
 check tools/guard 'base io io/tls proto client-lib tools/guard' '*'

@@ -18,9 +18,9 @@
 
 #include <corral/corral.h>
 
+#include "admin/security_options.h"
 #include "client-lib/net/failure.h"
 #include "tools/corral/events.h"
-#include "admin/security_options.h"
 
 /* Exit statuses and their descriptions. Commands that run another program use
  * statuses of 120 and above, to avoid colliding with that program's
@@ -542,11 +542,11 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len);
  * as described in text_file.h. The caller must free *text. Returns the exit
  * status. */
 int cli_read_text(struct cli *cli, const char *name, char **text);
-struct cli_lines;
+struct line_reader;
 /* Releases a line reader and reports any read error. Returns CLI_USAGE after an
  * error, and CLI_OK otherwise. */
 int cli_lines_close_and_report(struct cli *cli, const char *name,
-                               struct cli_lines *lines);
+                               struct line_reader *lines);
 
 /* Returns a watch that posts its events to the mailbox as CLI_EVENT_WATCH. */
 struct corral_watch cli_make_watch(struct cli *cli);

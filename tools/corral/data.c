@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/line_reader.h"
 #include "base/base64.h"
 #include "base/mem.h"
 #include "client-lib/net/hosts.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
-#include "tools/corral/text_file.h"
 
 #define FILE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
 
@@ -83,7 +83,7 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
 }
 
 int cli_lines_close_and_report(struct cli *cli, const char *name,
-                               struct cli_lines *lines)
+                               struct line_reader *lines)
 {
     int status = CLI_OK;
 
@@ -96,14 +96,14 @@ int cli_lines_close_and_report(struct cli *cli, const char *name,
                    " is not valid UTF-8; its bytes are used unchanged",
                    name, lines->first_invalid_line);
     }
-    cli_lines_deinit(lines);
+    line_reader_deinit(lines);
     return status;
 }
 
 int cli_read_text(struct cli *cli, const char *name, char **text)
 {
     FILE *file = cli_open_input(cli, name);
-    struct cli_lines lines;
+    struct line_reader lines;
     struct buf all = {0};
     const char *line;
     size_t len;
@@ -112,9 +112,9 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
     if (file == NULL) {
         return CLI_USAGE;
     }
-    cli_lines_init(&lines, file);
+    line_reader_init(&lines, file);
     while (all.len <= FILE_SIZE_MAX &&
-           (line = cli_lines_next(&lines, &len)) != NULL) {
+           (line = line_reader_next(&lines, &len)) != NULL) {
         buf_append(&all, slice_make(line, len));
         buf_append_text(&all, "\n");
     }

@@ -5,11 +5,8 @@ dist_man_MANS += docs/man/corral.1
 dist_bashcompletion_DATA = tools/corral/completion/corral
 endif
 corral_parse_sources = \
-	tools/corral/backup/export_format.c tools/corral/backup/export_format.h \
 	tools/corral/history/line_diff.c tools/corral/history/line_diff.h \
-	tools/corral/text_file.c tools/corral/text_file.h \
 	tools/corral/names.c tools/corral/names.h \
-	tools/corral/backup/parents.c tools/corral/backup/parents.h \
 	tools/corral/text.c tools/corral/text.h
 corral_SOURCES = \
 	$(corral_parse_sources) \
@@ -44,10 +41,6 @@ corral_SOURCES = \
 	tools/corral/settings.c tools/corral/settings.h \
 	tools/corral/backup/import.c \
 	tools/corral/backup/import.h \
-	tools/corral/backup/import_fences.c \
-	tools/corral/backup/import_nodes.c \
-	tools/corral/backup/import_parents.c \
-	tools/corral/backup/import_servers.c \
 	tools/corral/recipes/lock_queue.c tools/corral/recipes/lock_queue.h \
 	tools/corral/history/log.c \
 	tools/corral/events.c tools/corral/events.h \

@@ -1,181 +1,98 @@
-/* Pipelines requests, and uses the pipeline to set the ACLs of a subtree. */
+/* Prints what a task reports, and uses a pipeline to set the ACLs of a subtree.
+ */
 #include "tools/corral/pipeline.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "admin/path_text.h"
 #include "base/mem.h"
-#include "base/portable.h"
 #include "proto/fence.h"
 #include "proto/redaction.h"
 #include "tools/corral/text.h"
 
-#define WINDOW_BYTES (32U << 20)
-#define PAUSE_MS 100
+/* The terminal has one progress line, which the main thread updates. */
+static struct cli_progress progress_line;
 
-void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli,
-                       const char *what)
+static void print_message(void *arg, const struct task_message *message)
 {
-    *pipe = (struct cli_pipeline){.cli = cli, .what = what};
-    (void)pthread_mutex_init(&pipe->mutex, NULL);
-    (void)portable_cond_init_monotonic(&pipe->changed);
-    cli_progress_begin(cli, &pipe->progress);
+    struct cli *cli = arg;
+    int code = message->code;
+
+    switch (message->kind) {
+        case TASK_NOTICE:
+            cli_notice(cli, "%s", message->text);
+            break;
+        case TASK_WARNING:
+            cli_warn(cli, message->text);
+            break;
+        case TASK_FAILED:
+            (void)cli_fail(cli, code, message->text, message->path);
+            break;
+        case TASK_REFUSED:
+            (void)(message->path == NULL
+                       ? cli_error(cli, cli_task_status(cli, code), "%s",
+                                   message->text)
+                       : cli_error_about(cli, cli_task_status(cli, code),
+                                         message->text, message->path));
+            break;
+        case TASK_CANNOT:
+            (void)cli_fail_because(cli, code, message->text, message->path,
+                                   message->cause);
+            break;
+    }
+}
+
+static void print_progress(void *arg, const struct task_progress *progress)
+{
+    (void)arg;
+    cli_progress_set(&progress_line, progress->what, progress->done,
+                     progress->total);
+}
+
+static bool is_interrupted(void *cli)
+{
+    return cli_is_interrupted(cli);
+}
+
+static void begin_pipeline(void *cli)
+{
+    cli_progress_begin(cli, &progress_line);
     cli_signals_intercept(cli);
 }
 
-/* Waits briefly for a change and shows progress. The mutex must be held. */
-static void wait_for_progress(struct cli_pipeline *pipe)
+static void end_pipeline(void *arg)
 {
-    struct timespec until = clock_deadline_after(PAUSE_MS);
+    struct cli *cli = arg;
 
-    cli_progress_set(&pipe->progress, pipe->what, pipe->done, pipe->total);
-    (void)pthread_cond_timedwait(&pipe->changed, &pipe->mutex, &until);
-    if (cli_is_interrupted(pipe->cli)) {
-        pipe->stop = true;
-    }
-}
-
-bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes)
-{
-    bool go;
-
-    (void)pthread_mutex_lock(&pipe->mutex);
-    while (!pipe->stop && pipe->outstanding > 0 &&
-           (pipe->outstanding >= CLI_PIPELINE_WINDOW ||
-            pipe->bytes + bytes > WINDOW_BYTES)) {
-        wait_for_progress(pipe);
-    }
-    go = !pipe->stop;
-    if (go) {
-        pipe->outstanding++;
-        pipe->bytes += bytes;
-    }
-    (void)pthread_mutex_unlock(&pipe->mutex);
-    return go;
-}
-
-/* Returns true if the error means that all subsequent requests would fail
- * too. */
-static bool is_fatal(int code)
-{
-    switch (code) {
-        case CORRAL_OK:
-        case CORRAL_NO_NODE:
-        case CORRAL_NO_AUTH:
-        case CORRAL_NOT_EMPTY:
-        case CORRAL_BAD_VERSION:
-        case CORRAL_BAD_ARGUMENTS:
-            return false;
-        default:
-            return true;
-    }
-}
-
-bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
-                                const char *path)
-{
-    bool go;
-
-    (void)pthread_mutex_lock(&pipe->mutex);
-    if (code == CORRAL_OK) {
-        pipe->done++;
-    } else if (pipe->failed++ == 0) {
-        pipe->code = code;
-        pipe->path = mem_copy_text(path);
-        pipe->reason = reason_save();
-    }
-    pipe->lost += code == CORRAL_CONNECTION_LOSS;
-    pipe->stop = pipe->stop || is_fatal(code);
-    go = !pipe->stop;
-    (void)pthread_mutex_unlock(&pipe->mutex);
-    return go;
-}
-
-bool cli_pipeline_set_progress(struct cli_pipeline *pipe, uint64_t done,
-                               uint64_t total)
-{
-    bool go;
-
-    (void)pthread_mutex_lock(&pipe->mutex);
-    pipe->done = done;
-    pipe->total = total;
-    go = !pipe->stop;
-    (void)pthread_mutex_unlock(&pipe->mutex);
-    return go;
-}
-
-void cli_pipeline_complete_request(struct cli_pipeline *pipe, int code,
-                                   const char *path, size_t bytes)
-{
-    (void)cli_pipeline_record_result(pipe, code, path);
-    cli_pipeline_release(pipe, bytes);
-}
-
-bool cli_pipeline_is_stopped(struct cli_pipeline *pipe)
-{
-    bool stop;
-
-    (void)pthread_mutex_lock(&pipe->mutex);
-    stop = pipe->stop;
-    (void)pthread_mutex_unlock(&pipe->mutex);
-    return stop;
-}
-
-void cli_pipeline_release(struct cli_pipeline *pipe, size_t bytes)
-{
-    (void)pthread_mutex_lock(&pipe->mutex);
-    pipe->outstanding--;
-    pipe->bytes -= bytes;
-    (void)pthread_cond_signal(&pipe->changed);
-    (void)pthread_mutex_unlock(&pipe->mutex);
-}
-
-int cli_pipeline_wait_and_deinit(struct cli_pipeline *pipe)
-{
-    struct cli *cli = pipe->cli;
-    int status = CLI_OK;
-
-    (void)pthread_mutex_lock(&pipe->mutex);
-    while (pipe->outstanding > 0) {
-        wait_for_progress(pipe);
-    }
-    (void)pthread_mutex_unlock(&pipe->mutex);
-    cli_progress_end(&pipe->progress);
-    if (pipe->failed > 0) {
-        reason_restore(&pipe->reason);
-        status = cli_fail(cli, pipe->code, pipe->what, pipe->path);
-        if (pipe->lost > 0 && !pipe->ignores_lost) {
-            cli_notice(cli,
-                       "%s: %" PRIu64
-                       " request(s) received no reply and may have "
-                       "been applied; run the command again%s%s",
-                       pipe->what, pipe->lost,
-                       pipe->retry_option != NULL ? " with " : "",
-                       pipe->retry_option != NULL ? pipe->retry_option : "");
-        } else if (pipe->failed > 1) {
-            cli_notice(cli, "%s: %" PRIu64 " more request%s also failed",
-                       pipe->what, pipe->failed - 1,
-                       pipe->failed == 2 ? "" : "s");
-        }
-    } else if (cli->signal != 0) {
-        status = cli_signal_exit_status(cli, cli->signal);
-        (void)cli_error(cli, status, "%s: interrupted", pipe->what);
-    }
-    mem_free(pipe->path);
-    (void)pthread_cond_destroy(&pipe->changed);
-    (void)pthread_mutex_destroy(&pipe->mutex);
+    cli_progress_end(&progress_line);
     if (!cli->shell) {
         cli_signals_restore(cli);
     }
-    return status;
+}
+
+struct task cli_task(struct cli *cli)
+{
+    return (struct task){.report = print_message,
+                         .progress = print_progress,
+                         .is_cancelled = is_interrupted,
+                         .begin = begin_pipeline,
+                         .end = end_pipeline,
+                         .arg = cli};
+}
+
+int cli_task_status(struct cli *cli, int code)
+{
+    return code == CORRAL_INTERRUPTED && cli->signal != 0
+               ? cli_signal_exit_status(cli, cli->signal)
+               : cli_exit_status(code);
 }
 
 /* ---- recursive changes --------------------------------------------------- */
 
 struct change_request {
-    struct cli_pipeline *pipe;
+    struct pipeline *pipe;
     /* Points into the path list, which outlives all requests. */
     const char *path;
 };
@@ -185,7 +102,7 @@ static void on_change_reply(void *arg, const struct corral_result *result)
     struct change_request *change = arg;
 
     /* Treat a znode that no longer exists as a success. */
-    cli_pipeline_complete_request(
+    pipeline_complete_request(
         change->pipe, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
         change->path, 0);
     mem_free(change);
@@ -200,11 +117,11 @@ static bool remove_system_paths(const struct cli *cli, const char *top,
 {
     size_t kept = 0, count = paths->count;
 
-    if (cli_get_chroot(cli)[0] != '\0' || cli_path_is_within(top, system)) {
+    if (cli_get_chroot(cli)[0] != '\0' || path_text_is_within(top, system)) {
         return false;
     }
     for (size_t i = 0; i < paths->count; i++) {
-        if (cli_path_is_within(paths->items[i], system)) {
+        if (path_text_is_within(paths->items[i], system)) {
             mem_free(paths->items[i]);
         } else {
             paths->items[kept++] = paths->items[i];
@@ -218,7 +135,7 @@ int cli_set_subtree_acl(struct cli *cli, struct corral *client,
                         const char *path, const struct corral_acl_list *acl)
 {
     struct cli_paths paths = {0};
-    struct cli_pipeline pipe;
+    struct pipeline pipe;
     int status;
 
     /* Sync first, because this server may not have seen znodes that a previous
@@ -235,9 +152,9 @@ int cli_set_subtree_acl(struct cli *cli, struct corral *client,
         cli_notice(
             cli, "subtree ACLs were not changed (see corral subtree-acl list)");
     }
-    cli_pipeline_init(&pipe, cli, "setacl");
+    pipeline_init(&pipe, cli_task(cli), "setacl");
     pipe.total = paths.count;
-    for (size_t i = paths.count; i-- > 0 && cli_pipeline_reserve(&pipe, 0);) {
+    for (size_t i = paths.count; i-- > 0 && pipeline_reserve(&pipe, 0);) {
         struct change_request *change = MEM_NEW(struct change_request);
         int code;
 
@@ -248,7 +165,7 @@ int cli_set_subtree_acl(struct cli *cli, struct corral *client,
             on_change_reply(change, &(struct corral_result){.code = code});
         }
     }
-    status = cli_pipeline_wait_and_deinit(&pipe);
+    status = cli_task_status(cli, pipeline_wait_and_deinit(&pipe));
     cli_paths_deinit(&paths);
     if (cli->json) {
         cli_print_number(cli, path, "changed", (int64_t)pipe.done);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <wchar.h>
 
+#include "admin/line_reader.h"
 #include "base/mem.h"
 #include "tools/corral/complete.h"
 #include "tools/corral/help.h"
@@ -19,7 +20,6 @@
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/settings.h"
 #include "tools/corral/text.h"
-#include "tools/corral/text_file.h"
 #include "tools/corral/user_files.h"
 
 #define HISTORY_LINES 1000
@@ -85,15 +85,15 @@ static int run_line(struct cli *cli, const struct cli_dialect *dialect,
  * the exit status of the first failure, unless the dialect chooses another. */
 static int run_script(struct cli *cli, const struct cli_dialect *dialect)
 {
-    struct cli_lines lines;
+    struct line_reader lines;
     const char *line;
     size_t len;
     int one, status = CLI_OK;
 
     cli_signals_intercept(cli);
-    cli_lines_init(&lines, stdin);
+    line_reader_init(&lines, stdin);
     while (!cli->leaving && !cli_is_interrupted(cli) &&
-           (line = cli_lines_next(&lines, &len)) != NULL) {
+           (line = line_reader_next(&lines, &len)) != NULL) {
         cli->line = lines.number;
         one = run_line(cli, dialect, line);
         (void)fflush(stdout);

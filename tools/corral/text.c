@@ -439,19 +439,3 @@ bool cli_hex_decode(struct buf *out, struct slice text)
 }
 
 /* ---- paths --------------------------------------------------------------- */
-
-bool cli_path_is_within(const char *path, const char *root)
-{
-    size_t len = strcmp(root, "/") == 0 ? 0 : strlen(root);
-
-    return strncmp(path, root, len) == 0 &&
-           (path[len] == '/' || path[len] == '\0');
-}
-
-char *cli_path_rebase(const char *path, const char *from, const char *to)
-{
-    const char *rest = path + (strcmp(from, "/") == 0 ? 0 : strlen(from));
-    to = strcmp(to, "/") == 0 ? "" : to;
-    rest = strcmp(rest, "/") == 0 ? "" : rest;
-    return text_printf("%s%s", to, *to == '\0' && *rest == '\0' ? "/" : rest);
-}

@@ -88,10 +88,4 @@ void cli_hex_dump(struct buf *out, struct slice bytes);
  * if the text is invalid. */
 bool cli_hex_decode(struct buf *out, struct slice text);
 
-/* Returns true if path is root or a descendant of root. */
-bool cli_path_is_within(const char *path, const char *root);
-/* Returns path with its prefix from replaced by to. The caller must free the
- * result. */
-char *cli_path_rebase(const char *path, const char *from, const char *to);
-
 #endif

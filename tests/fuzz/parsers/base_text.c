@@ -3,15 +3,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "admin/line_reader.h"
+#include "admin/session_list.h"
 #include "base/base64.h"
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
-#include "admin/session_list.h"
 #include "proto/recovery.h"
 #include "tests/fuzz/parsers/targets.h"
 #include "tools/corral/text.h"
-#include "tools/corral/text_file.h"
 
 /* ---- Numbers must have the value that the C library computes. */
 
@@ -129,7 +129,7 @@ static void check_lines(struct slice input)
     char *copy = text_copy(input);
     FILE *file = fmemopen(copy, input.len, "r");
     struct buf text = {0};
-    struct cli_lines lines;
+    struct line_reader lines;
     struct slice rest, expected;
     const char *why, *line;
     bool valid = text_decode(input, &text, &why) == 0;
@@ -137,15 +137,15 @@ static void check_lines(struct slice input)
 
     CHECK(file != NULL);
     rest = buf_bytes(&text);
-    cli_lines_init(&lines, file);
-    while ((line = cli_lines_next(&lines, &len)) != NULL) {
+    line_reader_init(&lines, file);
+    while ((line = line_reader_next(&lines, &len)) != NULL) {
         CHECK(strlen(line) == len);
         CHECK(!valid || (text_next_line(&rest, &expected) &&
                          slice_equal_text(expected, line)));
     }
     CHECK(valid == (lines.error == NULL));
     CHECK(!valid || rest.len == 0);
-    cli_lines_deinit(&lines);
+    line_reader_deinit(&lines);
     CHECK(fclose(file) == 0);
     buf_deinit(&text);
     mem_free(copy);

@@ -3,17 +3,17 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "admin/import/export_format.h"
+#include "admin/import/input.h"
 #include "base/array_size.h"
 #include "base/byte_size.h"
 #include "base/duration.h"
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
-#include "http/gateway/input.h"
 #include "proto/path.h"
 #include "tests/fuzz/parsers/targets.h"
 #include "tools/container/java_options.h"
 #include "tools/container/settings.h"
-#include "tools/corral/backup/export_format.h"
 #include "tools/corral/text.h"
 
 /* ---- The shell's words must survive being quoted and split again. */

@@ -60,6 +60,7 @@ UNKNOWN = 'of an earlier answer'  # test_http_history.py sends a real cursor.
 AT = {'at': 'now'}
 ZXID = 'PAST'  # World.call() substitutes the zxid that created /past.
 PLAN = {'at': ZXID, 'nodata': ''}
+REVERT = dict(PLAN, recursive='', keep_acls='')
 UNDO = {'zxid': ZXID, 'nodata': ''}
 CALLS = {
     ('GET', ''): Row(''),
@@ -77,6 +78,12 @@ CALLS = {
     ('GET', 'find'): Row('/n', dict(CONDITIONS, limit='5')),
     ('GET', 'du'): Row('/n', CONDITIONS),
     ('GET', 'export'): Row('/n', dict(AT, stat='', force='', fenced='')),
+    ('POST', 'import'): Row('', {
+        'to': '/i', 'under': '/n', 'skip-existing': '', 'overwrite': '',
+        'no-acl': '', 'no-subtree-acls': '', 'keep-numbers': '',
+        'renumber': ''}, (b'text',)),
+    # The body is optional. test_http_import.py sends invalid ones.
+    ('POST', 'copy'): Row('/n', {'to': '/i', 'move': ''}, (b'{}',), ('to',)),
     ('GET', 'acl'): Row('/n', AT),
     ('PUT', 'acl'): Row('/n', VERSION, ([EVERYBODY],)),
     ('GET', 'quota'): Row('/q'),
@@ -96,10 +103,10 @@ CALLS = {
                          needs=('at',)),
     ('GET', 'undo'): Row('/', UNDO, needs=('zxid',)),
     ('POST', 'undo'): Row('/', dict(UNDO, base=ZXID), needs=('zxid', 'base')),
-    ('GET', 'revert'): Row('/past', dict(PLAN, recursive=''), needs=('at',)),
-    ('POST', 'revert'): Row('/past', dict(PLAN, recursive='', base=ZXID),
+    ('GET', 'revert'): Row('/past', REVERT, needs=('at',)),
+    ('POST', 'revert'): Row('/past', dict(REVERT, base=ZXID),
                             needs=('at', 'base')),
-    ('GET', 'undelete'): Row('/past', PLAN, needs=('at',)),
+    ('GET', 'undelete'): Row('/past', dict(PLAN, pause='5'), needs=('at',)),
     ('POST', 'undelete'): Row('/past', dict(PLAN, base=ZXID),
                               needs=('at', 'base')),
     ('POST', 'forget'): Row('/f', {'recursive': ''}),
@@ -123,9 +130,9 @@ CALLS = {
 OPTIONAL = {'version', 'sequential', 'acl', 'count', 'bytes', 'hard_count',
             'hard_bytes', 'path', 'tree', 'used_count', 'used_bytes'}
 OPTIONAL_DATA = ('create',)
-# These keys occur only in exports, which no call accepts as input.
+# test_http_import.py covers these keys of exports and of POST /v1/copy.
 EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat', 'fence',
-            'trial'}
+            'trial', 'children'}
 # These sets classify the query parameters.
 ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree', 'user'}
 # An unset shell variable must not select everything.
@@ -135,20 +142,20 @@ SEVERAL = {'path', 'tree'}
 
 
 def source(name: str) -> str:
-    with open(os.path.join(SOURCE, 'http/gateway', name),
-              encoding='utf-8') as file:
+    with open(os.path.join(SOURCE, name), encoding='utf-8') as file:
         return file.read()
 
 
 def test_every_route_and_field_has_a_test_row() -> None:
     rows = re.findall(
         r'\{"(\w*)", HTTP_(\w+),[\w\s|]+,\s*\w+,\s*"([^"]*)"\}',
-        re.sub(r' "\s+"', ' ', source('gateway.c')))
+        re.sub(r' "\s+"', ' ', source('http/gateway/gateway.c')))
     assert len(rows) >= 26, rows
     equal({(method, name): set(parameters.split())
            for name, method, parameters in rows},
           {call: set(row.parameters) for call, row in CALLS.items()})
-    keys = set(re.findall(r'\{"(\w+)", TYPE_', source('input.c')))
+    keys = set(re.findall(r'\{"(\w+)", TYPE_',
+                          source('admin/import/input.c')))
     equal(keys - EXPORTED,
           set(all_keys([row.bodies for row in CALLS.values()])))
 

@@ -55,6 +55,7 @@ def test_a_session_can_acquire_its_lost_lock_again() -> None:
         wait_for(lambda: status('GET', '/v1/session') == 409, 'the loss')
         answer = web('POST', '/v1/node/a', Corral_Session=token)
         equal((answer.status, answer.json['error']), (409, 'LOST'))
+        equal(status('POST', '/v1/copy/l?to=/a'), 409)
         equal(web('POST', '/v1/node/other').status, 201)
 
         equal(status('POST', '/v1/lock/l?wait=20000'), 200)
@@ -73,6 +74,8 @@ def test_reads_continue_in_read_only_mode() -> None:
         e.servers[0].wait_log('read_only_begins')
         wait_for(lambda: api('GET', '/v1/node/a?raw').body == b'one',
                  'a read-only session')
+        for url in '/v1/import', '/v1/copy/a?to=/b':
+            equal(api('POST', url).json['error'], 'NOT_READ_ONLY')
 
 
 def test_an_unread_export_stream_ends_with_an_error_at_shutdown() -> None:

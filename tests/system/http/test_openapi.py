@@ -253,6 +253,8 @@ def test_every_operation_matches_its_schemas() -> None:
         call_access_control(call)
         call_history(call)
         call_sessions(call)
+        call(200, 'POST /v1/import?under=/app', b'{"path":"/a","data":""}')
+        call(200, 'POST /v1/copy/app?to=/&move', {'children': ['a']})
         call(200, 'DELETE /v1/tree/app')
     equal(call.succeeded,
           {item[method]['operationId'] for item in SPEC['paths'].values()

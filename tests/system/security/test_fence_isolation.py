@@ -396,6 +396,16 @@ HTTP = {
     'GET find': Row(call('GET find', *FILTERS, paths=ROOTS)),
     'GET du': Row(call('GET du', *FILTERS, paths=ROOTS)),
     'GET export': Row(call('GET export', '', '?stat', '?at=now', paths=ROOTS)),
+    'POST import': Row(call(
+        'POST import', *('?%s=%s%s' % (name, path, option)
+                         for name in ('to', 'under')
+                         for path in (FENCE, HERE, GONE)
+                         for option in ('', '&skip-existing', '&overwrite')),
+        paths=[''], body='{"path":"/here","data":"x"}')),
+    'POST copy': Row(several(
+        call('POST copy', '?to=/copy', '?to=/moved&move',
+             paths=(FENCE, HERE, GONE, ABOVE)),
+        call('POST copy', '?to=' + HERE, '?to=' + GONE, paths=[BELL]))),
     'GET acl': Row(call('GET acl', '', '?at=now')),
     'PUT acl': Row(call('PUT acl', '?version=1', '', body=OPEN)),
     'GET quota': Row(call('GET quota', paths=(FENCED, HERE, ABOVE))),

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "admin/import/export_format.h"
 #include "base/err.h"
-#include "tools/corral/backup/export_format.h"
 #include "tools/corral/ensemble/quota.h"
 
 /* Parses an export line. Returns the error message, or NULL on success. */

@@ -1,20 +1,20 @@
 /* Tests reading text files with various encodings and line endings. */
 #include <criterion/criterion.h>
 
+#include "admin/line_reader.h"
 #include "base/text_file.h"
-#include "tools/corral/text_file.h"
 
 static void check_lines(struct slice bytes, const char *wanted)
 {
     FILE *file = fmemopen((void *)(uintptr_t)bytes.ptr, bytes.len, "r");
-    struct cli_lines lines;
+    struct line_reader lines;
     struct buf all = {0};
     const char *line;
     size_t len;
 
     cr_assert_not_null(file);
-    cli_lines_init(&lines, file);
-    while ((line = cli_lines_next(&lines, &len)) != NULL) {
+    line_reader_init(&lines, file);
+    while ((line = line_reader_next(&lines, &len)) != NULL) {
         cr_expect_eq(strlen(line), len);
         buf_append(&all, slice_make(line, len));
         buf_append_text(&all, "|");
@@ -23,7 +23,7 @@ static void check_lines(struct slice bytes, const char *wanted)
               (int)all.len, (const char *)all.data, wanted);
     cr_expect_null(lines.error, "%s: %s", wanted, lines.error);
     buf_deinit(&all);
-    cli_lines_deinit(&lines);
+    line_reader_deinit(&lines);
     (void)fclose(file);
 }
 
@@ -63,18 +63,18 @@ Test(cli_lines, nul_byte_or_utf16_stops_reading_with_an_error)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         FILE *file = fmemopen((void *)(uintptr_t)cases[i].text.ptr,
                               cases[i].text.len, "r");
-        struct cli_lines lines;
+        struct line_reader lines;
         size_t len;
 
-        cli_lines_init(&lines, file);
+        line_reader_init(&lines, file);
         for (uint64_t line = 0; line < cases[i].lines_before; line++) {
-            cr_expect_not_null(cli_lines_next(&lines, &len), "%zu", i);
+            cr_expect_not_null(line_reader_next(&lines, &len), "%zu", i);
         }
-        cr_expect_null(cli_lines_next(&lines, &len), "%zu", i);
+        cr_expect_null(line_reader_next(&lines, &len), "%zu", i);
         cr_expect_str_eq(lines.error, TEXT_HAS_NUL, "%zu", i);
         cr_expect_eq(lines.number, cases[i].lines_before);
-        cr_expect_null(cli_lines_next(&lines, &len), "%zu", i);
-        cli_lines_deinit(&lines);
+        cr_expect_null(line_reader_next(&lines, &len), "%zu", i);
+        line_reader_deinit(&lines);
         (void)fclose(file);
     }
 }
@@ -82,14 +82,14 @@ Test(cli_lines, nul_byte_or_utf16_stops_reading_with_an_error)
 Test(cli_lines, number_of_the_first_line_with_invalid_utf8_is_recorded)
 {
     FILE *file = fmemopen((void *)(uintptr_t) "a\n\xe4\nb\n", 6, "r");
-    struct cli_lines lines;
+    struct line_reader lines;
     size_t len;
 
-    cli_lines_init(&lines, file);
-    while (cli_lines_next(&lines, &len) != NULL) {
+    line_reader_init(&lines, file);
+    while (line_reader_next(&lines, &len) != NULL) {
     }
     cr_expect_eq(lines.first_invalid_line, 2);
     cr_expect_null(lines.error);
-    cli_lines_deinit(&lines);
+    line_reader_deinit(&lines);
     (void)fclose(file);
 }

@@ -2,9 +2,9 @@
 #include <criterion/criterion.h>
 #include <inttypes.h>
 
-#include "base/mem.h"
+#include "admin/import/parents.h"
 #include "admin/json.h"
-#include "tools/corral/backup/parents.h"
+#include "base/mem.h"
 
 Test(cli_import_parents, next_sequence_number_is_derived_from_the_stat)
 {

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <limits.h>
 
+#include "admin/path_text.h"
 #include "base/base64.h"
 #include "base/duration.h"
 #include "base/err.h"
@@ -404,7 +405,7 @@ Test(cli_text, paths_sort_in_depth_first_order)
 static void check_move(const char *path, const char *from, const char *to,
                        const char *wanted)
 {
-    char *moved = cli_path_rebase(path, from, to);
+    char *moved = path_text_rebase(path, from, to);
 
     cr_expect_str_eq(moved, wanted);
     mem_free(moved);

@@ -5,9 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "admin/export_json.h"
+#include "admin/path_text.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "admin/export_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/result.h"
@@ -18,8 +19,7 @@
 #include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
-#include "tools/corral/backup/export_format.h"
-#include "tools/corral/backup/parents.h"
+#include "tools/corral/backup/import.h"
 #include "tools/corral/ensemble/fence.h"
 #include "tools/corral/history/read_at.h"
 #include "tools/corral/output.h"
@@ -136,8 +136,8 @@ static int write_fences(struct cli *cli, struct export *export,
 
         if (export_includes_fence(root, &fence)) {
             /* A subtree ACL above the chroot protects all visible znodes. */
-            char *visible = cli_path_is_within(fence.path, chroot)
-                                ? cli_path_rebase(fence.path, chroot, "/")
+            char *visible = path_text_is_within(fence.path, chroot)
+                                ? path_text_rebase(fence.path, chroot, "/")
                                 : mem_copy_text("/");
 
             fence.path = visible;
@@ -173,9 +173,10 @@ static void write_historical_node(void *arg, const struct corral_entry *node)
 {
     struct historical_export *job = arg;
 
-    if ((job->without_system && cli_path_is_within(node->path, "/zookeeper")) ||
+    if ((job->without_system &&
+         path_text_is_within(node->path, "/zookeeper")) ||
         (job->left_out != NULL &&
-         cli_path_is_within(node->path, job->left_out))) {
+         path_text_is_within(node->path, job->left_out))) {
         return;
     }
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
@@ -203,7 +204,7 @@ static struct slice find_hidden_fence(struct corral *client, const char *root)
 
     for (;; path = path_parent(path)) {
         char *text = text_copy(path);
-        int levels, code = cli_read_fence_levels(client, text, &levels);
+        int levels, code = fence_levels_read_wait(client, text, &levels);
 
         mem_free(text);
         if (levels >= 0) {
@@ -384,9 +385,9 @@ static void write_node_record(struct export *export, const char *root,
             kind == ZK_NODE_TTL ? zk_owner_ttl_ms(record->ephemeral_owner) : 0,
     };
 
-    if (cli_path_is_within(node.path, root) &&
+    if (path_text_is_within(node.path, root) &&
         (strcmp(root, "/") != 0 ||
-         !cli_path_is_within(node.path, "/zookeeper"))) {
+         !path_text_is_within(node.path, "/zookeeper"))) {
         write_line(export, node);
     }
 }

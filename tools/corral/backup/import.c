@@ -1,6 +1,6 @@
-/* Implements "corral import", which creates znodes from an export or from
- * handwritten JSON lines. A first pass validates the file, and a second pass
- * creates the znodes. */
+/* Implements "corral import" with the importer in admin/import/. */
+#include "tools/corral/backup/import.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -10,11 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/import/import.h"
 #include "base/mem.h"
-#include "tools/corral/backup/import.h"
-#include "tools/corral/ensemble/fence.h"
-#include "tools/corral/text.h"
-#include "tools/corral/text_file.h"
+#include "tools/corral/pipeline.h"
 
 enum { OPTION_NO_FENCES = CLI_OPTION_LAST };
 
@@ -40,271 +38,24 @@ const struct cli_option cli_import_options[] = {
              "would have to be raised by more than 10,000,000"},
     {0}};
 
-typedef int line_fn(struct import *import, struct export_line *line);
-
-static void print_summary(const struct import *import)
+static void print_summary(const struct cli *cli,
+                          const struct import_result *result)
 {
-    const struct cli *cli = import->cli;
-
     if (cli->json) {
         struct json json = cli_json_begin(NULL, NULL);
 
-        json_int(&json, "created", (int64_t)import->created);
-        json_int(&json, "skipped", (int64_t)import->skipped);
-        json_int(&json, "overwritten", (int64_t)import->overwritten);
-        json_int(&json, "ephemerals_left_out", (int64_t)import->ephemerals);
+        import_result_write_counts(result, &json);
         cli_print_json(&json);
         return;
     }
     cli_notice(cli,
                "znodes created: %" PRIu64 ", skipped: %" PRIu64
                ", overwritten: %" PRIu64,
-               import->created, import->skipped, import->overwritten);
-    if (import->ephemerals > 0) {
+               result->created, result->skipped, result->overwritten);
+    if (result->ephemerals > 0) {
         cli_notice(cli, "ephemeral znodes skipped: %" PRIu64,
-                   import->ephemerals);
+                   result->ephemerals);
     }
-}
-
-static int report_bad_line(const struct import *import, const char *reason)
-{
-    return cli_error(import->cli, CLI_USAGE, "import: line %" PRIu64 ": %s",
-                     import->line, reason);
-}
-
-/* Compares the znode count in the trailer with the number of znodes read, to
- * detect an incomplete file. */
-static int check_node_count(struct import *import, int64_t nodes)
-{
-    import->ended = true;
-    if ((uint64_t)nodes == import->nodes) {
-        return CLI_OK;
-    }
-    return cli_error(
-        import->cli, CLI_USAGE,
-        "import: line %" PRIu64 ": %" PRId64 " znodes expected, but %" PRIu64
-        " found (if you edited the file, update the count on this line)",
-        import->line, nodes, import->nodes);
-}
-
-/* Validates a line against the preceding lines. Sets *take to true if the line
- * describes a znode or a subtree ACL. */
-static int check_line(struct import *import, const struct export_line *line,
-                      bool *take)
-{
-    *take = false;
-    if (import->ended) {
-        return report_bad_line(
-            import, "unexpected data after the last line of the export");
-    }
-    if (import->root == NULL && line->root != NULL) {
-        import->root = mem_copy_text(line->root);
-        return CLI_OK;
-    }
-    if (line->root != NULL) {
-        return report_bad_line(
-            import,
-            "unexpected export header (only the first line can be a header)");
-    }
-    if (line->fence != NULL) {
-        *take = true;
-        return CLI_OK;
-    }
-    if (line->path == NULL) {
-        return check_node_count(import, line->nodes);
-    }
-    if (import->root == NULL) {
-        /* The file has no header, so it is a partial export or was written by
-         * hand. */
-        import->headless = true;
-        import->root = mem_copy_text(import->to == NULL ? "/" : line->path);
-    }
-    import->nodes++;
-    if (!cli_path_is_within(line->path, import->root)) {
-        return report_bad_line(
-            import, import->headless
-                        ? "the file has no export header, so --to requires "
-                          "every path to be below the first path in the file"
-                        : "this path is outside the exported subtree, which is "
-                          "named in the file's first line");
-    }
-    *take = true;
-    return CLI_OK;
-}
-
-static int check_file_complete(const struct import *import)
-{
-    if (import->nodes == 0 && (!import->ended || import->fences_count > 0)) {
-        return cli_error(import->cli, CLI_USAGE,
-                         "import: the input contains no znodes");
-    }
-    if (import->ended || import->headless) {
-        return CLI_OK;
-    }
-    return cli_error(import->cli, CLI_USAGE,
-                     "import: line %" PRIu64
-                     ": the file is truncated: the final line is missing (if "
-                     "no znodes are missing, append {\"nodes\":%" PRIu64 "})",
-                     import->line, import->nodes);
-}
-
-static int for_each_line(struct import *import, FILE *file, line_fn *fn)
-{
-    struct cli_lines lines;
-    const char *text;
-    size_t len;
-    int status = CLI_OK;
-
-    cli_lines_init(&lines, file);
-    while (status == CLI_OK && (text = cli_lines_next(&lines, &len)) != NULL) {
-        struct export_line line;
-        struct buf why = {0};
-        bool take;
-
-        import->line = lines.number;
-        if (text[strspn(text, " \t")] == '\0') {
-            continue;
-        }
-        if (lines.first_invalid_line > 0) {
-            status = report_bad_line(
-                import, "invalid UTF-8 (convert the file to UTF-8)");
-            break;
-        }
-        if (export_line_parse(text, len, &line, &why) != 0) {
-            status = report_bad_line(import, buf_text(&why));
-            buf_deinit(&why);
-            break;
-        }
-        status = check_line(import, &line, &take);
-        if (status == CLI_OK && take) {
-            status = fn(import, &line); /* fn takes ownership of line. */
-        } else {
-            export_line_deinit(&line);
-        }
-    }
-    if (status != CLI_OK) {
-        cli_lines_deinit(&lines);
-        return status;
-    }
-    status = cli_lines_close_and_report(import->cli, "import", &lines);
-    if (status != CLI_OK) {
-        cli_notice(import->cli,
-                   "import expects the output of 'corral export'; use 'corral "
-                   "restore' for a backup, or 'corrald --import' for a "
-                   "ZooKeeper data directory");
-    }
-    return status == CLI_OK ? check_file_complete(import) : status;
-}
-
-static void record_node(struct import *import, const struct export_line *line)
-{
-    /* With --to, the root of the subtree gets a different parent, so do not
-     * count it as a child of its original parent. */
-    bool is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
-    char *path = import_destination_path(import, line->path);
-    char *whole = cli_prepend_chroot(import->cli, path);
-
-    import_parents_add_node(&import->parents, line->path, line->sequence,
-                            line->kind != CORRAL_EPHEMERAL && !is_top);
-    import->containers += line->kind == CORRAL_CONTAINER;
-    import->ttls += line->kind == CORRAL_TTL;
-    import->has_acls = import->has_acls || line->acl.count > 0;
-    import->has_system_znodes =
-        import->has_system_znodes || cli_path_is_within(whole, "/zookeeper");
-    mem_free(whole);
-    mem_free(path);
-}
-
-/* Records what the import must know about a line before it changes anything. */
-static int record_line(struct import *import, struct export_line *line)
-{
-    if (line->fence != NULL && !import->no_acl && !import->no_fences) {
-        import->fences =
-            mem_grow(import->fences, &import->fences_capacity,
-                     import->fences_count + 1, sizeof(*import->fences));
-        import->fences[import->fences_count++] = *line;
-        return CLI_OK;
-    }
-    if (line->path != NULL) {
-        record_node(import, line);
-    }
-    export_line_deinit(line);
-    return CLI_OK;
-}
-
-/* Validates the whole file before anything is changed, and then rewinds it. */
-static int check_file(struct import *import, FILE *file)
-{
-    int status = for_each_line(import, file, record_line);
-
-    import->pipe.total = import->nodes;
-    if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
-        status =
-            cli_error(import->cli, CLI_USAGE,
-                      "import: cannot rewind the file: %s", strerror(errno));
-    }
-    return status;
-}
-
-static int import_line(struct import *import, struct export_line *line)
-{
-    if (line->fence != NULL || line->kind == CORRAL_EPHEMERAL) {
-        import->ephemerals += line->kind == CORRAL_EPHEMERAL;
-        export_line_deinit(line);
-        return CLI_OK;
-    }
-    return import_create_node(import, line);
-}
-
-static int import_file(struct import *import, FILE *file)
-{
-    uint64_t total = import->pipe.total;
-    int status, failed;
-
-    import->client = cli_get_client(import->cli, &status);
-    if (status == CLI_OK) {
-        status = import_check_servers(import);
-    }
-    if (status == CLI_OK) {
-        status = import_check_parents(import);
-    }
-    if (status == CLI_OK) {
-        status = import_set_fences(import);
-    }
-    if (status != CLI_OK) {
-        return status;
-    }
-    /* The callbacks that overwrite znodes need this ACL, and cannot wait. */
-    if (!import->restores && import->has_acls && !import->no_acl &&
-        (import->overwrite ||
-         strcmp(import->to != NULL ? import->to : import->root, "/") == 0)) {
-        (void)import_build_client_only_acl(import);
-    }
-    mem_free(import->root);
-    import->root = NULL;
-    import->nodes = 0;
-    import->ended = false;
-    cli_pipeline_init(&import->pipe, import->cli, "import");
-    import->pipe.total = total;
-    import->pipe.retry_option = import_retry_option(import);
-    status = for_each_line(import, file, import_line);
-    failed = cli_pipeline_wait_and_deinit(&import->pipe);
-    if (import->pipe.failed > 0 && import->pipe.code == CORRAL_NODE_EXISTS) {
-        cli_notice(import->cli,
-                   "use --skip-existing to keep existing znodes, or "
-                   "--overwrite to replace their data and ACLs");
-    }
-    if (import->pipe.failed > 0 && import->pipe.code == CORRAL_NO_AUTH &&
-        import->overwrite) {
-        cli_notice(import->cli,
-                   "if an earlier run has already imported this znode, the "
-                   "imported ACL may deny you access; use --skip-existing to "
-                   "complete the import");
-    }
-    status =
-        import_complete_parents(import, failed != CLI_OK ? failed : status);
-    print_summary(import);
-    return status;
 }
 
 static bool is_regular_file_at_start(FILE *file)
@@ -361,11 +112,51 @@ FILE *cli_open_rewindable(const struct cli *cli, const char *what,
     return copy;
 }
 
+struct connection {
+    struct cli *cli;
+    int status; /* the exit status of a failed attempt to connect */
+    struct import_access access;
+};
+
+static int connect_client(void *arg, bool without_chroot,
+                          struct corral **client)
+{
+    struct connection *connection = arg;
+    struct cli *cli = connection->cli;
+
+    *client = without_chroot ? cli_get_root_client(cli, &connection->status)
+                             : cli_get_client(cli, &connection->status);
+    /* Connecting can switch to the operator socket. */
+    connection->access.has_credentials =
+        cli->auths_count > 0 || cli->operator_link != NULL;
+    return connection->status == CLI_OK ? CORRAL_OK : CORRAL_CONNECTION_LOSS;
+}
+
+static int import_file(struct cli *cli, const struct import_options *options,
+                       FILE *file)
+{
+    const struct task task = cli_task(cli);
+    struct connection connection = {.cli = cli,
+                                    .access = {.connect = connect_client,
+                                               .arg = &connection,
+                                               .chroot = cli_get_chroot(cli),
+                                               .timeout_ms = cli->timeout_ms}};
+    struct import_result result = {0};
+    int code =
+        import_subtree(&task, &connection.access, options, file, &result);
+
+    if (result.started) {
+        print_summary(cli, &result);
+    }
+    import_result_deinit(&result);
+    return connection.status != CLI_OK ? connection.status
+                                       : cli_task_status(cli, code);
+}
+
 int cli_import(struct cli *cli, const struct cli_args *args)
 {
     const char *name = args->count > 0 ? args->words[0] : "-";
-    struct import import = {
-        .cli = cli,
+    const struct import_options options = {
         .to = cli_opt_value(args, CLI_OPTION_TO),
         .skip = cli_has_opt(args, CLI_OPTION_SKIP),
         .overwrite = cli_has_opt(args, CLI_OPTION_OVERWRITE),
@@ -377,10 +168,10 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     FILE *file;
     int status;
 
-    if (import.to != NULL && import.to[0] != '/') {
+    if (options.to != NULL && options.to[0] != '/') {
         return cli_error_about(cli, CLI_USAGE,
                                "invalid --to path (expected an absolute path)",
-                               import.to);
+                               options.to);
     }
     if (cli->shell && strcmp(name, "-") == 0) {
         return cli_error(cli, CLI_USAGE,
@@ -391,19 +182,7 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     if (file == NULL) {
         return CLI_USAGE;
     }
-    import_parents_init(&import.parents);
-    import.parents.keep_numbers = import.renumber;
-    status = check_file(&import, file);
-    if (status == CLI_OK) {
-        status = import_file(&import, file);
-    }
-    for (size_t i = 0; i < import.fences_count; i++) {
-        export_line_deinit(&import.fences[i]);
-    }
-    mem_free(import.fences);
-    import_parents_deinit(&import.parents);
-    mem_free(import.root);
-    mem_free(import.made);
+    status = import_file(cli, &options, file);
     cli_close_input(file);
     return status;
 }

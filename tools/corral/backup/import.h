@@ -1,133 +1,16 @@
-/* The state of an import. import.c reads the file, import_nodes.c creates the
- * nodes, and import_parents.c completes their parents when all children
- * exist. Before that, import_servers.c finds out what the servers support, and
- * import_fences.c sets the subtree ACLs. */
+/* Declares "corral import", and how it opens its input. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 
-#include "base/mem.h"
-#include "tools/corral/backup/export_format.h"
-#include "tools/corral/backup/parents.h"
-#include "tools/corral/pipeline.h"
+#include "tools/corral/cli.h"
 
-#define IMPORT_TEMP_NAME "corral-import" /* Name of temporary znodes. */
+/* Opens the input so that it can be read twice. Input from a pipe is first
+ * copied to a temporary file. Returns NULL after reporting an error of the
+ * command what. The caller must pass the result to cli_close_input(). */
+FILE *cli_open_rewindable(const struct cli *cli, const char *what,
+                          const char *name);
 
-/* A znode whose requests are in flight. It owns its parsed line. */
-struct import_node {
-    struct import *import;
-    struct import_node *next;
-    struct export_line line;
-    char *path;
-    size_t bytes;
-    int32_t version; /* Expected version when overwriting, or -1 for any. */
-    const struct corral_acl_list *acl; /* ACL to use in the create request. */
-    /* True if the ACL from the file is set only after the children exist. */
-    bool acl_last;
-    /* True if a failed request may have left the znode with a temporary ACL. */
-    bool may_keep_temporary_acl;
-    int flags; /* ZK_ZNODE_UNFINISHED for a parent, and otherwise 0. */
-    /* The znode's previous ACL and the result of writing the data. Both are
-     * used while the znode is being overwritten. */
-    struct corral_result *old_acl;
-    int write_code;
-};
-
-struct import {
-    struct cli *cli;
-    struct corral *client;
-    /* Destination root (--to), or NULL to keep the paths in the file. */
-    const char *to;
-    bool skip, overwrite, no_acl, no_fences;
-    /* Options that apply if advancing a parent's sequence counter would take
-     * too long: renumber its sequential children, or keep their numbers. */
-    bool renumber, keep_numbers;
-    /* True if the import uses restoreZnode. Otherwise, the import uses
-     * temporary ACLs and temporary children. */
-    bool restores;
-    /* True if the servers cannot create the type, which becomes persistent. */
-    bool lacks_containers, lacks_ttls;
-    char *root;    /* Root path of the exported subtree. */
-    bool headless; /* True if the file has no header line. */
-    bool ended;    /* True once the trailer line has been read. */
-    /* Numbers of lines, znodes and ephemeral znodes read so far. */
-    uint64_t line, nodes, ephemerals;
-    /* What the first pass has found: the numbers of container and TTL znodes,
-     * whether any znode has an ACL, and whether any znode is imported into
-     * /zookeeper. */
-    uint64_t containers, ttls;
-    bool has_acls, has_system_znodes;
-    /* Result counters, updated on the client's thread. */
-    uint64_t created, skipped, overwritten;
-    char *made; /* Last path whose ancestors were created. */
-    /* The lines of the subtree ACLs in the file. */
-    struct export_line *fences;
-    size_t fences_count, fences_capacity;
-    struct import_parents parents;
-    bool parents_checked;
-    struct import_acls *acls;
-    /* An ACL that allows only this client, or an empty list if none is known.
-     * Set by import_build_client_only_acl(). */
-    struct corral_acl_list client_only;
-    /* List of znodes whose ACL must still be set, or whose temporary ACL must
-     * be reported. Protected by the pipeline's mutex. */
-    struct import_node *late;
-    struct cli_pipeline pipe;
-};
-
-/* Returns the option with which an interrupted import must be run again. */
-static inline const char *import_retry_option(const struct import *import)
-{
-    return import->overwrite ? "--overwrite" : "--skip-existing";
-}
-
-/* Prints a warning even with --quiet, and frees text. */
-static inline void import_warn(const struct import *import, char *text)
-{
-    cli_warn(import->cli, text);
-    mem_free(text);
-}
-
-/* Finds out whether the servers support restoreZnode and the znode types in the
- * file, and warns about the types that they lack. Changes nothing. Returns the
- * exit status. */
-int import_check_servers(struct import *import);
-
-/* Sets the subtree ACLs that the imported znodes need. Call this function
- * before any znode is written. Nothing is changed if the client may not set
- * subtree ACLs or if the subtree ACLs conflict. Returns the exit status. */
-int import_set_fences(struct import *import);
-
-/* Sends the request that creates the znode, taking ownership of line. The
- * caller must stop reading on any status other than CLI_OK. Failed requests are
- * reported by the pipeline. */
-int import_create_node(struct import *import, struct export_line *line);
-void import_node_free(struct import_node *node);
-/* Maps a path in the file to its destination path, applying --to and
- * --renumber. The caller must free the result. */
-char *import_destination_path(const struct import *import, const char *path);
-
-/* Returns true if two ACLs have the same entries in the same order. */
-bool import_acls_equal(struct corral_acl_list a, struct corral_acl_list b);
-
-/* Checks, before anything is changed, how many creates are needed to advance
- * the parents' sequence counters. Returns CLI_USAGE if a parent needs too
- * many. */
-int import_check_parents(struct import *import);
-/* Sets import->client_only, based on this client's credentials or on the
- * client's address as the server sees it. Returns false if neither is
- * available. */
-bool import_build_client_only_acl(struct import *import);
-/* Returns the ACL with which to create a znode. If restoreZnode is not used and
- * the znode's own ACL would prevent this client from creating its children,
- * returns a temporary ACL that allows only this client, and sets
- * node->acl_last. On failure, reports the error, sets *status and returns NULL.
- */
-const struct corral_acl_list *
-import_choose_acl(struct import *import, struct import_node *node, int *status);
-/* Raises the parents' sequence counters to their exported values and gives the
- * parents their final ACLs. Call this function after import->pipe has been
- * drained. status is the exit status so far, and the updated status is
- * returned. */
-int import_complete_parents(struct import *import, int status);
+extern const struct cli_option cli_import_options[];
+int cli_import(struct cli *cli, const struct cli_args *args);
 
 #endif

@@ -6,11 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/fence_change.h"
+#include "admin/path_text.h"
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
-#include "admin/fence_change.h"
-#include "client-lib/restore_znode.h"
-#include "client-lib/wait.h"
 #include "proto/path.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
@@ -25,7 +24,7 @@ char *cli_prepend_chroot(const struct cli *cli, const char *path)
 {
     const char *chroot = cli_get_chroot(cli);
 
-    return cli_path_rebase(path, "/", chroot[0] == '\0' ? "/" : chroot);
+    return path_text_rebase(path, "/", chroot[0] == '\0' ? "/" : chroot);
 }
 
 int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
@@ -40,31 +39,6 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
     whole = cli_prepend_chroot(cli, path);
     code = fence_list_read_wait(client, whole, list);
     mem_free(whole);
-    return code;
-}
-
-struct levels_call {
-    struct waiter *waiter;
-    int levels;
-};
-
-static void on_fence_levels(void *arg, int code,
-                            const struct corral_entry *entry, int fence_levels)
-{
-    struct levels_call *call = arg;
-
-    (void)entry;
-    call->levels = fence_levels;
-    waiter_complete_with_code(call->waiter, code);
-}
-
-int cli_read_fence_levels(struct corral *client, const char *path, int *levels)
-{
-    struct levels_call call = {.waiter = waiter_create()};
-    int code = client_get_znode(client, path, on_fence_levels, &call);
-
-    code = waiter_wait_and_release(call.waiter, code, NULL);
-    *levels = code == CORRAL_OK ? call.levels : -1;
     return code;
 }
 
@@ -278,7 +252,7 @@ static void print_fences(const struct cli *cli, const struct fence_list *list)
         const struct listed_fence *fence = &list->items[i];
         char *path;
 
-        if (!cli_path_is_within(fence->path, root)) {
+        if (!path_text_is_within(fence->path, root)) {
             (void)fflush(stdout);
             cli_notice(cli, "a %s exists above the chroot, at %.512s",
                        fence->kind == FENCE_TRIAL ? "dry-run subtree ACL"
@@ -286,7 +260,7 @@ static void print_fences(const struct cli *cli, const struct fence_list *list)
                        fence->path);
             continue;
         }
-        path = cli_path_rebase(fence->path, root, "/");
+        path = path_text_rebase(fence->path, root, "/");
         if (cli->json) {
             struct json json = cli_json_begin("path", path);
 

@@ -12,9 +12,5 @@ char *cli_prepend_chroot(const struct cli *cli, const char *path);
  * as fence_list_read() does. Returns the client's result code without reporting
  * a failed read. */
 int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list);
-/* Stores the distance from an existing znode up to its innermost enforced
- * subtree ACL, or -1 if there is none or the request fails. Any client that may
- * read the znode can ask. Returns the client's result code. */
-int cli_read_fence_levels(struct corral *client, const char *path, int *levels);
 
 #endif

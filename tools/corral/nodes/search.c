@@ -53,7 +53,7 @@ int cli_search_run(struct cli_search *run)
     int status = CLI_OK, code;
 
     search->client = cli->client;
-    search->walk.window = CLI_PIPELINE_WINDOW;
+    search->walk.window = PIPELINE_WINDOW;
     cli_progress_begin(cli, &progress);
     do {
         bool was_walking = search->walking;
@@ -105,7 +105,7 @@ static void list_subtree(struct skipped *skipped, const char *path,
     struct search search = {.client = cli->client,
                             .path = path,
                             .limit = INT64_MAX,
-                            .walk.window = CLI_PIPELINE_WINDOW};
+                            .walk.window = PIPELINE_WINDOW};
 
     find_request_init(&search.request, (struct slice){0});
     while (!search.finished && !cli_is_interrupted(cli) &&

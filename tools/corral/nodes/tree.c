@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/pagers.h"
+#include "base/mem.h"
 #include "client-lib/recipes/delete_tree.h"
 #include "proto/path.h"
 #include "tools/corral/history/read_at.h"
@@ -312,36 +312,36 @@ static const struct cli_option deleteall_options[] = {{'b', .value = "SIZE"},
 static bool on_deletion_progress(void *pipe,
                                  const struct delete_tree_progress *progress)
 {
-    return cli_pipeline_set_progress(pipe, progress->deleted, progress->total);
+    return pipeline_set_progress(pipe, progress->deleted, progress->total);
 }
 
 static void on_subtree_deleted(void *pipe, const struct corral_result *result)
 {
     /* CLOSING results from an interruption, which the pipeline reports. */
     if (result->code != CORRAL_OK && result->code != CORRAL_CLOSING) {
-        (void)cli_pipeline_record_result(pipe, result->code, result->path);
+        (void)pipeline_record_result(pipe, result->code, result->path);
     }
-    cli_pipeline_release(pipe, 0);
+    pipeline_release(pipe, 0);
 }
 
 static int delete_subtree(struct cli *cli, struct corral *client,
                           const char *path)
 {
-    struct cli_pipeline pipe;
+    struct pipeline pipe;
     const struct delete_tree_options options = {.progress =
                                                     on_deletion_progress,
                                                 .done = on_subtree_deleted,
                                                 .arg = &pipe};
     int code, status;
 
-    cli_pipeline_init(&pipe, cli, "deleteall");
+    pipeline_init(&pipe, cli_task(cli), "deleteall");
     pipe.ignores_lost = true;
-    (void)cli_pipeline_reserve(&pipe, 0);
+    (void)pipeline_reserve(&pipe, 0);
     code = delete_tree_start(client, path, &options, NULL);
     if (code != CORRAL_OK) {
-        cli_pipeline_complete_request(&pipe, code, path, 0);
+        pipeline_complete_request(&pipe, code, path, 0);
     }
-    status = cli_pipeline_wait_and_deinit(&pipe);
+    status = cli_task_status(cli, pipeline_wait_and_deinit(&pipe));
     if (pipe.total == 0) {
         return status; /* The subtree could not be listed. */
     }

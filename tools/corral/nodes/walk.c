@@ -8,9 +8,10 @@
 #include "tools/corral/pipeline.h"
 
 struct walker {
+    const struct cli *cli;
     const struct cli_walk *request;
     struct walk walk;
-    struct cli_pipeline pipe; /* Tracks the whole traversal as one request. */
+    struct pipeline pipe; /* Tracks the whole traversal as one request. */
 };
 
 bool cli_is_superuser_znode(const struct cli *cli, const char *top,
@@ -23,7 +24,7 @@ bool cli_is_superuser_znode(const struct cli *cli, const char *top,
 
 static void record_result(struct walker *walker, int code, const char *path)
 {
-    if (!cli_pipeline_record_result(&walker->pipe, code, path)) {
+    if (!pipeline_record_result(&walker->pipe, code, path)) {
         walk_stop(&walker->walk);
     }
 }
@@ -41,7 +42,7 @@ static void on_walk_failure(void *arg, int code, const char *path, bool listing)
     struct walker *walker = arg;
 
     if (code == CORRAL_NO_AUTH && walker->request->skips_superuser_znodes &&
-        cli_is_superuser_znode(walker->pipe.cli, walker->request->path, path)) {
+        cli_is_superuser_znode(walker->cli, walker->request->path, path)) {
         return;
     }
     /* If the server cannot list in pages, report that the list is too long. */
@@ -58,7 +59,7 @@ static void on_queued(void *arg, const char *path)
     struct walker *walker = arg;
 
     (void)path;
-    if (cli_pipeline_is_stopped(&walker->pipe)) {
+    if (pipeline_is_stopped(&walker->pipe)) {
         walk_stop(&walker->walk);
     }
 }
@@ -67,7 +68,7 @@ static void on_walk_done(void *arg)
 {
     struct walker *walker = arg;
 
-    cli_pipeline_release(&walker->pipe, 0);
+    pipeline_release(&walker->pipe, 0);
 }
 
 int cli_walk(struct cli *cli, struct corral *client,
@@ -75,10 +76,11 @@ int cli_walk(struct cli *cli, struct corral *client,
 {
     size_t requests_per_node = walk->reads == WALK_DATA_AND_ACL ? 2 : 1;
     struct walker walker = {
+        .cli = cli,
         .request = walk,
         .walk = {.client = client,
                  .reads = walk->reads,
-                 .window = CLI_PIPELINE_WINDOW / requests_per_node,
+                 .window = PIPELINE_WINDOW / requests_per_node,
                  .without_system = walk->without_system,
                  .without_keeper = walk->without_keeper,
                  .root_must_exist = true,
@@ -88,12 +90,12 @@ int cli_walk(struct cli *cli, struct corral *client,
                  .done = on_walk_done,
                  .arg = &walker}};
 
-    cli_pipeline_init(&walker.pipe, cli, walk->what);
+    pipeline_init(&walker.pipe, cli_task(cli), walk->what);
     walker.pipe.ignores_lost = true;
-    (void)cli_pipeline_reserve(&walker.pipe, 0);
+    (void)pipeline_reserve(&walker.pipe, 0);
     walk_init(&walker.walk, walk->path);
     corral_post(client, 0, walk_resume, &walker.walk);
-    return cli_pipeline_wait_and_deinit(&walker.pipe);
+    return cli_task_status(cli, pipeline_wait_and_deinit(&walker.pipe));
 }
 
 /* ---- collecting paths ---------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/line_reader.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -17,7 +18,6 @@
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
-#include "tools/corral/text_file.h"
 
 /* A longer line is sent alone, so that no later line is added if the servers
  * reject it as too large. */
@@ -29,7 +29,8 @@ static const struct corral_queue_options default_options;
 /* The state of "corral queue put --lines". Only the callbacks of the puts
  * modify the fields after `pipe`. */
 struct line_loader {
-    struct cli_pipeline pipe;
+    struct cli *cli;
+    struct pipeline pipe;
     const char *path;
     _Atomic uint64_t failed_line; /* the first line whose put failed, or 0 */
     uint64_t uncertain;           /* the failed puts that may have been added */
@@ -88,8 +89,8 @@ static void on_line_put(void *arg, int code)
                loader->later_count++ < LISTED_LINES_MAX) {
         buf_printf(&loader->later_lines, " %" PRIu64, put->line);
     }
-    cli_pipeline_complete_request(&loader->pipe, code_without_item(code),
-                                  loader->path, put->weight);
+    pipeline_complete_request(&loader->pipe, code_without_item(code),
+                              loader->path, put->weight);
     mem_free(put);
 }
 
@@ -97,17 +98,17 @@ static void on_line_put(void *arg, int code)
 static bool put_line(struct line_loader *loader, struct corral_queue *queue,
                      struct slice line, uint64_t number, int priority)
 {
-    size_t weight = line.len > PIPELINED_LINE_MAX ? SIZE_MAX / 4 : line.len;
+    size_t weight = line.len > PIPELINED_LINE_MAX ? PIPELINE_ALONE : line.len;
     struct line_put *put;
     int code;
 
     /* The signal may also have cut off the line by ending its writer. */
-    if (cli_is_interrupted(loader->pipe.cli) ||
-        !cli_pipeline_reserve(&loader->pipe, weight)) {
+    if (cli_is_interrupted(loader->cli) ||
+        !pipeline_reserve(&loader->pipe, weight)) {
         return false;
     }
     if (loader->failed_line != 0) {
-        cli_pipeline_release(&loader->pipe, weight);
+        pipeline_release(&loader->pipe, weight);
         return false;
     }
     put = MEM_NEW(struct line_put);
@@ -115,8 +116,8 @@ static bool put_line(struct line_loader *loader, struct corral_queue *queue,
     code =
         corral_queue_put(queue, line.ptr, line.len, priority, on_line_put, put);
     if (code != CORRAL_OK) {
-        cli_pipeline_complete_request(&loader->pipe, code_without_item(code),
-                                      loader->path, weight);
+        pipeline_complete_request(&loader->pipe, code_without_item(code),
+                                  loader->path, weight);
         mem_free(put);
     }
     return code == CORRAL_OK;
@@ -127,7 +128,7 @@ static bool put_line(struct line_loader *loader, struct corral_queue *queue,
 static void report_partial_load(struct line_loader *loader, int status,
                                 uint64_t next_line)
 {
-    struct cli *cli = loader->pipe.cli;
+    struct cli *cli = loader->cli;
 
     (void)cli_error(cli, status,
                     "queue put: added %" PRIu64
@@ -153,24 +154,23 @@ static int put_lines(struct cli *cli, const char *path,
                      struct corral_queue *queue, FILE *file, const char *name,
                      int priority)
 {
-    struct line_loader loader = {.path = path};
-    struct cli_lines lines;
+    struct line_loader loader = {.cli = cli, .path = path};
+    struct line_reader lines;
     const char *line;
     uint64_t next_line;
     size_t len;
     int status, read_status;
 
-    cli_lines_init(&lines, file);
-    cli_pipeline_init(&loader.pipe, cli, "queue put");
+    line_reader_init(&lines, file);
+    pipeline_init(&loader.pipe, cli_task(cli), "queue put");
     loader.pipe.ignores_lost = true;
     do {
-        line = cli_lines_next(&lines, &len);
+        line = line_reader_next(&lines, &len);
     } while (line != NULL && (line[strspn(line, " \t")] == '\0' ||
                               put_line(&loader, queue, slice_make(line, len),
                                        lines.number, priority)));
     next_line = lines.number + (line == NULL);
-    (void)cli_is_interrupted(cli);
-    status = cli_pipeline_wait_and_deinit(&loader.pipe);
+    status = cli_task_status(cli, pipeline_wait_and_deinit(&loader.pipe));
     read_status = cli_lines_close_and_report(cli, name, &lines);
     status = status == CLI_OK ? read_status : status;
     if (status != CLI_OK) {

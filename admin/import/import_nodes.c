@@ -2,24 +2,37 @@
  * them in order, so parents exist before their children. */
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/export_json.h"
+#include "admin/import/import_internal.h"
+#include "base/mem.h"
 #include "client-lib/reason.h"
 #include "client-lib/restore_znode.h"
 #include "client-lib/result.h"
-#include "tools/corral/backup/import.h"
-#include "tools/corral/text.h"
+#include "proto/path.h"
 
 /* Creates the missing ancestors of path. This is needed for the first znode in
  * the file and for other znodes whose parents are not in the file. */
 static int create_ancestors(struct import *import, const char *path)
 {
-    if (import->made != NULL && cli_path_is_within(path, import->made)) {
-        return CLI_OK;
+    char *parent;
+    bool is_known;
+    int code;
+
+    if (import->only_new || path[1] == '\0' ||
+        (import->made != NULL && path_text_is_within(path, import->made))) {
+        return CORRAL_OK;
     }
+    parent = text_copy(path_parent(slice_from_text(path)));
+    is_known = parent[1] == '\0' || (import->made != NULL &&
+                                     path_text_is_within(import->made, parent));
+    code = is_known ? CORRAL_OK
+                    : task_fail(import->task,
+                                corral_make_path_wait(import->client, parent),
+                                import->what, parent);
     mem_free(import->made);
     import->made = mem_copy_text(path);
-    return cli_make_parents(import->cli, import->client, path, "import");
+    mem_free(parent);
+    return code;
 }
 
 void import_node_free(struct import_node *node)
@@ -35,10 +48,10 @@ char *import_destination_path(const struct import *import, const char *path)
     char *renamed = import_parents_renumber_path(&import->parents, path);
     char *moved;
 
-    if (import->to == NULL) {
+    if (import->options.to == NULL) {
         return renamed;
     }
-    moved = cli_path_rebase(renamed, import->root, import->to);
+    moved = path_text_rebase(renamed, import->root, import->options.to);
     mem_free(renamed);
     return moved;
 }
@@ -64,7 +77,7 @@ static bool may_be_applied(int code)
 
 static void complete_node_import(struct import_node *node, int code)
 {
-    struct cli_pipeline *pipe = &node->import->pipe;
+    struct pipeline *pipe = &node->import->pipe;
 
     if (code == CORRAL_NO_NODE || code == CORRAL_BAD_ARGUMENTS) {
         /* Stop the import, because the znode's children would fail as well. */
@@ -80,10 +93,10 @@ static void complete_node_import(struct import_node *node, int code)
         node->next = node->import->late;
         node->import->late = node;
         (void)pthread_mutex_unlock(&pipe->mutex);
-        cli_pipeline_complete_request(pipe, code, node->path, node->bytes);
+        pipeline_complete_request(pipe, code, node->path, node->bytes);
         return;
     }
-    cli_pipeline_complete_request(pipe, code, node->path, node->bytes);
+    pipeline_complete_request(pipe, code, node->path, node->bytes);
     import_node_free(node);
 }
 
@@ -93,9 +106,9 @@ static void complete_node_import(struct import_node *node, int code)
 static void handle_overwrite_result(struct import_node *node, int code)
 {
     if (code == CORRAL_OK) {
-        node->import->overwritten++;
+        node->import->result->overwritten++;
     } else if (code == CORRAL_BAD_VERSION) {
-        node->import->skipped++;
+        node->import->result->skipped++;
         node->acl_last = false;
         code = CORRAL_OK;
     }
@@ -292,7 +305,7 @@ static void on_old_acl(void *arg, const struct corral_result *result)
 
 static void overwrite_node(struct import_node *node)
 {
-    if (node->import->no_acl) {
+    if (node->import->options.no_acl) {
         write_data(node, on_only_data_written);
     } else {
         check_sent(node, corral_get_acl(node->import->client, node->path,
@@ -309,10 +322,10 @@ static void handle_create_result(struct import_node *node, int code)
 {
     struct import *import = node->import;
     bool is_root =
-        strcmp(node->path, "/") == 0 && cli_get_chroot(import->cli)[0] == '\0';
-    bool write = import->overwrite;
+        strcmp(node->path, "/") == 0 && import->access->chroot[0] == '\0';
+    bool write = import->options.overwrite;
 
-    if (is_root && !import->overwrite && !import->skip) {
+    if (is_root && !import->options.overwrite && !import->options.skip) {
         /* The root znode always exists, so update it instead of creating it.
          * Expect version 0, so that a root that has already been written is not
          * overwritten. */
@@ -323,8 +336,8 @@ static void handle_create_result(struct import_node *node, int code)
         overwrite_node(node);
         return;
     }
-    if (code == CORRAL_NODE_EXISTS && (import->skip || is_root)) {
-        import->skipped++;
+    if (code == CORRAL_NODE_EXISTS && (import->options.skip || is_root)) {
+        import->result->skipped++;
         node->acl_last = false;
         code = CORRAL_OK;
     }
@@ -348,7 +361,7 @@ static void on_exists_reply(void *arg, const struct corral_result *result)
     struct import_node *node = arg;
 
     if (result->code == CORRAL_NO_AUTH) {
-        char *child = cli_path_rebase("/" IMPORT_TEMP_NAME, "/", node->path);
+        char *child = path_text_rebase("/" IMPORT_TEMP_NAME, "/", node->path);
         int code = corral_exists(node->import->client, child, NULL,
                                  on_child_exists_reply, node);
 
@@ -367,9 +380,9 @@ static void on_create_reply(void *arg, const struct corral_result *result)
     struct import *import = node->import;
 
     if (result->code == CORRAL_OK) {
-        import->created++;
+        import->result->created++;
     } else if (result->code == CORRAL_NO_AUTH &&
-               (import->skip || import->overwrite) &&
+               (import->options.skip || import->options.overwrite) &&
                corral_exists(import->client, node->path, NULL, on_exists_reply,
                              node) == CORRAL_OK) {
         return;
@@ -403,6 +416,18 @@ static int create_and_reserve(struct import_node *node,
     return code;
 }
 
+struct corral_create_options
+import_create_options(const struct import *import,
+                      const struct export_line *line)
+{
+    bool lacks_type = line->kind == CORRAL_CONTAINER ? import->lacks_containers
+                                                     : import->lacks_ttls;
+
+    return lacks_type ? (struct corral_create_options){0}
+                      : (struct corral_create_options){.kind = line->kind,
+                                                       .ttl_ms = line->ttl_ms};
+}
+
 static int send_create(struct import_node *node)
 {
     const struct import *import = node->import;
@@ -412,13 +437,10 @@ static int send_create(struct import_node *node)
     struct restore_znode znode = {.path = node->path,
                                   .data = line->data,
                                   .len = line->len,
-                                  .create.acl = node->acl};
+                                  .create =
+                                      import_create_options(import, line)};
 
-    if (line->kind == CORRAL_CONTAINER ? !import->lacks_containers
-                                       : !import->lacks_ttls) {
-        znode.create.kind = line->kind;
-        znode.create.ttl_ms = line->ttl_ms;
-    }
+    znode.create.acl = node->acl;
     if (!import->restores) {
         return corral_create(import->client, node->path, line->data, line->len,
                              &znode.create, on_create_reply, node);
@@ -429,7 +451,7 @@ static int send_create(struct import_node *node)
     }
     znode.flags = ZK_ZNODE_CREATE | node->flags;
     znode.sequence = early_counter(node, true);
-    if (import->skip && parent != NULL && parent->next >= 0 &&
+    if (import->options.skip && parent != NULL && parent->next >= 0 &&
         parent->highest >= 0) {
         znode.sequence = import_parent_target_counter(parent);
         return create_and_reserve(node, &znode);
@@ -450,16 +472,16 @@ int import_create_node(struct import *import, struct export_line *line)
     };
     node->bytes = line->len + strlen(node->path) + 256;
     status = create_ancestors(import, node->path);
-    if (status == CLI_OK) {
+    if (status == CORRAL_OK) {
         node->acl = import_choose_acl(import, node, &status);
     }
-    if (status != CLI_OK || !cli_pipeline_reserve(&import->pipe, node->bytes)) {
+    if (status != CORRAL_OK || !pipeline_reserve(&import->pipe, node->bytes)) {
         import_node_free(node);
-        return CLI_FAILED;
+        return status != CORRAL_OK ? status : CORRAL_INTERRUPTED;
     }
     code = send_create(node);
     if (code != CORRAL_OK) {
         complete_node_import(node, code);
     }
-    return CLI_OK;
+    return CORRAL_OK;
 }

@@ -1,5 +1,5 @@
 /* Reads text files line by line. */
-#include "tools/corral/text_file.h"
+#include "admin/line_reader.h"
 
 #include <errno.h>
 #include <string.h>
@@ -10,12 +10,12 @@
 
 #define LINE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
 
-void cli_lines_init(struct cli_lines *lines, FILE *file)
+void line_reader_init(struct line_reader *lines, FILE *file)
 {
-    *lines = (struct cli_lines){.file = file};
+    *lines = (struct line_reader){.file = file};
 }
 
-void cli_lines_deinit(struct cli_lines *lines)
+void line_reader_deinit(struct line_reader *lines)
 {
     buf_wipe(&lines->bytes);
 }
@@ -23,7 +23,7 @@ void cli_lines_deinit(struct cli_lines *lines)
 /* Reads up to and including the next LF. It does not read ahead, because the
  * input may be interactive. Returns false at the end of the file or on
  * error. */
-static bool read_raw_line(struct cli_lines *lines)
+static bool read_raw_line(struct line_reader *lines)
 {
     struct buf *bytes = &lines->bytes;
     int byte = 0;
@@ -41,7 +41,7 @@ static bool read_raw_line(struct cli_lines *lines)
     return lines->error == NULL && bytes->len > 0;
 }
 
-static struct slice decode_raw_line(struct cli_lines *lines)
+static struct slice decode_raw_line(struct line_reader *lines)
 {
     struct slice text = slice_from_text(buf_text(&lines->bytes));
 
@@ -54,7 +54,7 @@ static struct slice decode_raw_line(struct cli_lines *lines)
                : text;
 }
 
-char *cli_lines_next(struct cli_lines *lines, size_t *len)
+char *line_reader_next(struct line_reader *lines, size_t *len)
 {
     struct slice line;
     char *text;

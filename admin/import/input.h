@@ -1,23 +1,18 @@
 /* Parses and validates the JSON in request bodies and in export files, and
  * converts it to the client library's types. Returned strings point into the
  * parsed JSON. */
-#ifndef CORRAL_HTTP_GATEWAY_INPUT_H
-#define CORRAL_HTTP_GATEWAY_INPUT_H
+#ifndef CORRAL_ADMIN_IMPORT_INPUT_H
+#define CORRAL_ADMIN_IMPORT_INPUT_H
 
 #include <cJSON.h>
 #include <corral/corral.h>
 
 #include "base/buf.h"
 
-struct call;
-
 /* Parses a single JSON value. The caller must free the result with
  * cJSON_Delete(). On failure, returns NULL and sets *why to a static
  * message. */
 cJSON *input_parse_text(struct slice text, const char **why);
-/* Parses the request body like input_parse_text(). On failure, replies with 400
- * and returns NULL. */
-cJSON *input_parse_body(struct call *call);
 
 /* Returns true if object has all keys in needs and no others except those in
  * may. Both are space-separated lists. Each key must appear only once and have

@@ -2,49 +2,54 @@
  *
  * A subtree ACL at or below the exported root moves with the znodes that it
  * covers. A subtree ACL on an ancestor of that root is inherited, and is set
- * only if nothing equivalent protects the destination.
- * http/console/copy_fences.js follows the same rules. */
+ * only if nothing equivalent protects the destination. */
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/export_json.h"
 #include "admin/fence_change.h"
+#include "admin/import/import_internal.h"
+#include "base/mem.h"
+#include "client-lib/lock_wait.h"
 #include "proto/path.h"
-#include "tools/corral/backup/import.h"
-#include "tools/corral/ensemble/fence.h"
-#include "tools/corral/ensemble/reports.h"
-#include "tools/corral/text.h"
 
 /* A subtree ACL of the file. The paths include the chroot. */
 struct planned_fence {
     const struct export_line *line;
     char *source, *target;
     bool inherited;
+    bool added;   /* True once the import has set the subtree ACL. */
     bool needed;  /* True if the subtree ACL must be set at target. */
     bool present; /* True if target already has the subtree ACL. */
 };
 
 struct fence_plan {
     const struct import *import;
-    struct corral *client; /* The client without the chroot. */
+    /* The client without the chroot, or NULL if there is none. */
+    struct corral *client;
     struct fence_list existing;
     struct planned_fence *items;
-    size_t count;
+    size_t count, capacity;
 };
 
 static int refuse(const struct fence_plan *plan, int code, const char *path,
                   const char *why)
 {
-    return cli_fail_because(plan->import->cli, code,
-                            "import the subtree ACL of", path, why);
+    return task_cannot(plan->import->task, code,
+                       plan->import->is_copy ? "copy the subtree ACL of"
+                                             : "import the subtree ACL of",
+                       path, why);
 }
 
 static int refuse_with_remedy(const struct fence_plan *plan, int code,
                               const char *path, const char *why)
 {
     char *text = text_printf(
-        "%s; to import the znodes without subtree ACLs, use --no-subtree-acls",
-        why != NULL ? why : corral_code_text(code));
+        "%s; to %s the znodes without subtree ACLs, use %s",
+        why != NULL ? why : corral_code_text(code),
+        plan->import->is_copy ? "copy" : "import",
+        plan->import->is_copy
+            ? "'corral export' and 'corral import --no-subtree-acls'"
+            : "--no-subtree-acls");
     int status = refuse(plan, code, path, text);
 
     mem_free(text);
@@ -64,7 +69,7 @@ static bool check_covered(const struct fence_plan *plan,
             export_fence_from_list(&plan->existing.items[i]);
 
         if (other.kind != FENCE_ENFORCED ||
-            !cli_path_is_within(fence->target, other.path)) {
+            !path_text_is_within(fence->target, other.path)) {
             continue;
         }
         if (import_acls_equal(other.acl, fence->line->acl)) {
@@ -76,11 +81,11 @@ static bool check_covered(const struct fence_plan *plan,
             (fence->inherited && strcmp(other.path, fence->source) == 0);
     }
     if (same_ancestor) {
-        import_warn(plan->import,
-                    text_printf("the subtree ACL at %.512s has changed since "
-                                "the export; the current subtree ACL applies "
-                                "to the imported znodes",
-                                fence->source));
+        task_warn(plan->import->task,
+                  "the subtree ACL at %.512s has changed since "
+                  "the export; the current subtree ACL applies "
+                  "to the imported znodes",
+                  fence->source);
     }
     return same_ancestor;
 }
@@ -111,7 +116,7 @@ static bool is_in_use(const struct fence_plan *plan, const char *path)
 }
 
 /* Decides whether a subtree ACL must be set, given what exists at the target
- * path. Returns the exit status. */
+ * path. Returns a result code. */
 static int check_target(const struct fence_plan *plan,
                         struct planned_fence *fence)
 {
@@ -122,14 +127,14 @@ static int check_target(const struct fence_plan *plan,
 
     if (old != NULL &&
         import_acls_equal(export_fence_from_list(old).acl, fence->line->acl)) {
-        return CLI_OK;
+        return CORRAL_OK;
     }
-    if (old != NULL && import->skip) {
-        import_warn(import,
-                    text_printf("keeping the existing subtree ACL at %.512s, "
-                                "which differs from the exported subtree ACL",
-                                fence->target));
-        return CLI_OK;
+    if (old != NULL && import->options.skip) {
+        task_warn(import->task,
+                  "keeping the existing subtree ACL at %.512s, "
+                  "which differs from the exported subtree ACL",
+                  fence->target);
+        return CORRAL_OK;
     }
     /* Refuse even with --overwrite, because a weaker subtree ACL would expose
      * the existing znodes. */
@@ -140,30 +145,29 @@ static int check_target(const struct fence_plan *plan,
             "to keep it, or first change it with 'corral subtree-acl "
             "set')");
     }
-    if (import->overwrite || !is_in_use(plan, fence->target)) {
+    if (import->options.overwrite || !is_in_use(plan, fence->target)) {
         fence->needed = true;
-        return CLI_OK;
+        return CORRAL_OK;
     }
     /* The subtree ACL could lock the users out of the existing znodes, and
      * omitting it could expose the imported znodes. The user must decide. */
-    if (!import->skip || !fence->line->trial) {
+    if (!import->options.skip || !fence->line->trial) {
         return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
                       "the znode already exists without the exported subtree "
                       "ACL (use --overwrite to apply the subtree ACL to all of "
                       "its descendants; or use --skip-existing, either after "
                       "'corral subtree-acl set' or with --no-subtree-acls)");
     }
-    import_warn(
-        import,
-        text_printf("not setting the exported dry-run subtree "
-                    "ACL at %.512s, because the znode already "
-                    "exists (to set it, use 'corral subtree-acl dry-run')",
-                    fence->target));
-    return CLI_OK;
+    task_warn(import->task,
+              "not setting the exported dry-run subtree "
+              "ACL at %.512s, because the znode already "
+              "exists (to set it, use 'corral subtree-acl dry-run')",
+              fence->target);
+    return CORRAL_OK;
 }
 
-/* Decides whether and where a subtree ACL must be set. Returns the exit
- * status. */
+/* Decides whether and where a subtree ACL must be set. Returns a result
+ * code. */
 static int plan_fence(const struct fence_plan *plan,
                       struct planned_fence *fence)
 {
@@ -174,9 +178,9 @@ static int plan_fence(const struct fence_plan *plan,
 
     if (fence->line->trial ? fence->inherited
                            : may_be_inherited && check_covered(plan, fence)) {
-        return CLI_OK;
+        return CORRAL_OK;
     }
-    if (fence->inherited && cli_path_is_within(fence->target, fence->source) &&
+    if (fence->inherited && path_text_is_within(fence->target, fence->source) &&
         !znode_exists(plan, fence->source)) {
         /* The import creates the ancestor, so no other znodes are affected. */
         mem_free(fence->target);
@@ -194,7 +198,7 @@ static int plan_fence(const struct fence_plan *plan,
             continue;
         }
         return import_acls_equal(other->line->acl, fence->line->acl)
-                   ? CLI_OK
+                   ? CORRAL_OK
                    : refuse(plan, CORRAL_BAD_ARGUMENTS, other->source,
                             "several subtree ACLs protected the exported "
                             "znodes, but the destination can have only one "
@@ -204,31 +208,37 @@ static int plan_fence(const struct fence_plan *plan,
     return check_target(plan, fence);
 }
 
-static int set_fence(const struct fence_plan *plan,
-                     const struct planned_fence *fence)
+static int set_fence(const struct fence_plan *plan, struct planned_fence *fence)
 {
     struct fence_change change = {.action = fence->line->trial ? FENCE_TRY
                                                                : FENCE_SET,
                                   .path = fence->target,
                                   .acl = fence->line->acl};
-    int code = fence_change_wait(plan->client, &change);
+    int code = plan->client == NULL ? CORRAL_NO_AUTH
+                                    : fence_change_wait(plan->client, &change);
 
+    fence->added = code == CORRAL_OK;
     if (code != CORRAL_OK && !fence->line->trial) {
         return refuse_with_remedy(plan, code, fence->target, change.why);
     }
     /* A dry run protects nothing, so the import can do without it. */
-    cli_notice(plan->import->cli, "%ssubtree ACL %s: %.512s",
-               fence->line->trial ? "dry-run " : "",
-               code == CORRAL_OK ? "set" : "could not be set", fence->target);
-    return CLI_OK;
+    if (fence->added) {
+        task_notice(plan->import->task, "%ssubtree ACL set: %.512s",
+                    fence->line->trial ? "dry-run " : "", fence->target);
+    } else {
+        task_warn(plan->import->task,
+                  "dry-run subtree ACL could not be set: %.512s",
+                  fence->target);
+    }
+    return CORRAL_OK;
 }
 
 /* Sets either the enforced or the dry-run subtree ACLs. */
 static int set_fences(const struct fence_plan *plan, bool trial)
 {
-    int status = CLI_OK;
+    int status = CORRAL_OK;
 
-    for (size_t i = 0; i < plan->count && status == CLI_OK; i++) {
+    for (size_t i = 0; i < plan->count && status == CORRAL_OK; i++) {
         if (plan->items[i].needed && plan->items[i].line->trial == trial) {
             status = set_fence(plan, &plan->items[i]);
         }
@@ -236,58 +246,86 @@ static int set_fences(const struct fence_plan *plan, bool trial)
     return status;
 }
 
-/* Adds a line to the plan. Returns the exit status. */
-static int add_fence(struct fence_plan *plan, const struct export_line *line)
+/* Adds a line to the plan if it affects the subtree at top. */
+static void add_fence(struct fence_plan *plan, const struct export_line *line,
+                      const char *top)
 {
     const struct import *import = plan->import;
-    bool inherited = !cli_path_is_within(line->fence, import->root);
+    bool inherited = !path_text_is_within(line->fence, top);
     char *target;
 
-    if (inherited && !cli_path_is_within(import->root, line->fence)) {
-        return cli_error_about(import->cli, CLI_USAGE,
-                               "import: the file has a subtree ACL outside the "
-                               "exported subtree",
-                               line->fence);
+    if (inherited && !path_text_is_within(top, line->fence)) {
+        return;
     }
-    target =
-        import_destination_path(import, inherited ? import->root : line->fence);
+    target = import_destination_path(import, inherited ? top : line->fence);
+    plan->items = mem_grow(plan->items, &plan->capacity, plan->count + 1,
+                           sizeof(*plan->items));
     plan->items[plan->count++] = (struct planned_fence){
         .line = line,
-        .source = cli_prepend_chroot(import->cli, line->fence),
-        .target = cli_prepend_chroot(import->cli, target),
+        .source = import_prepend_chroot(import, line->fence),
+        .target = import_prepend_chroot(import, target),
         .inherited = inherited};
     mem_free(target);
-    return CLI_OK;
 }
 
 /* ---- Importing without permission to read the subtree ACLs ---- */
 
-/* Returns the distance from path up to the innermost enforced subtree ACL, or
- * -1 if none is known. The servers reveal the distance only for an existing
- * znode, so an empty ephemeral znode is briefly created if path is missing. */
-static int find_fence_levels(const struct fence_plan *plan, const char *path)
+static void on_lock_wait_result(void *arg, const struct corral_result *result)
+{
+    const struct task *task = arg;
+
+    if (lock_wait_is_reported(result)) {
+        task_notice(task, "the import has to wait, because " LOCK_WAIT_REASON);
+    }
+}
+
+/* The servers reveal the distance only for an existing znode, so an empty
+ * ephemeral znode is briefly created if path is missing. */
+static int probe_fence_levels(struct task task, struct corral *client,
+                              const char *path)
 {
     const struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
-    struct corral *client = plan->client;
     int levels;
 
-    if (cli_read_fence_levels(client, path, &levels) != CORRAL_NO_NODE) {
+    if (fence_levels_read_wait(client, path, &levels) != CORRAL_NO_NODE) {
         return levels;
     }
-    cli_explain_lock_wait(plan->import->cli, client);
+    /* The sync completes after the query, whose callback uses task. */
+    (void)lock_wait_query(client, on_lock_wait_result, &task);
+    (void)corral_sync_wait(client, "/");
     if (corral_create_wait(client, path, "", 0, &options, NULL) != CORRAL_OK) {
         return levels;
     }
-    (void)cli_read_fence_levels(client, path, &levels);
+    (void)fence_levels_read_wait(client, path, &levels);
     return corral_delete_wait(client, path, 0) == CORRAL_OK ? levels : -1;
 }
 
-static size_t count_root_fences(const struct fence_plan *plan)
+/* Returns the distance from path up to the innermost enforced subtree ACL, or
+ * -1 if none is known. path includes the chroot. */
+static int find_fence_levels(const struct fence_plan *plan, const char *path)
+{
+    const struct import *import = plan->import;
+    char *visible;
+    int levels;
+
+    if (plan->client != NULL) {
+        return probe_fence_levels(*import->task, plan->client, path);
+    }
+    if (!path_text_is_within(path, import->access->chroot)) {
+        return -1;
+    }
+    visible = path_text_rebase(path, import->access->chroot, "/");
+    levels = probe_fence_levels(*import->task, import->client, visible);
+    mem_free(visible);
+    return levels;
+}
+
+static size_t count_root_fences(const struct import *import)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct export_line *line = plan->items[i].line;
+    for (size_t i = 0; i < import->fences_count; i++) {
+        const struct export_line *line = &import->fences[i];
 
         count += !line->trial && strcmp(line->fence, "/") == 0;
     }
@@ -300,10 +338,10 @@ static bool still_covers_target(const struct fence_plan *plan,
                                 const struct planned_fence *fence)
 {
     /* The export may have been made with or without the current chroot. */
-    const char *path = cli_path_is_within(fence->target, fence->source)
+    const char *path = path_text_is_within(fence->target, fence->source)
                            ? fence->source
                            : fence->line->fence;
-    int levels = cli_path_is_within(fence->target, path)
+    int levels = path_text_is_within(fence->target, path)
                      ? find_fence_levels(plan, path)
                      : -1;
 
@@ -312,7 +350,7 @@ static bool still_covers_target(const struct fence_plan *plan,
     }
     /* "/" stands for every subtree ACL at or above the export's chroot. They
      * can all exist only if the innermost subtree ACL is deep enough. */
-    return (size_t)levels + count_root_fences(plan) <=
+    return (size_t)levels + count_root_fences(plan->import) <=
            path_depth(slice_from_text(path)) + 1;
 }
 
@@ -322,7 +360,7 @@ static bool still_covers_target(const struct fence_plan *plan,
 static bool restores_below_fence(const struct fence_plan *plan,
                                  const struct planned_fence *fence)
 {
-    int levels = fence->inherited && plan->import->to == NULL
+    int levels = fence->inherited && plan->import->options.to == NULL
                      ? find_fence_levels(plan, fence->target)
                      : -1;
 
@@ -349,11 +387,11 @@ static bool is_listed_as_protected(const struct fence_plan *plan,
         const struct listed_fence *other = &plan->existing.items[i];
 
         if (other->kind == FENCE_ENFORCED &&
-            cli_path_is_within(fence->target, other->path) &&
+            path_text_is_within(fence->target, other->path) &&
             (strcmp(other->path, fence->target) == 0 ||
              strcmp(other->path, fence->source) == 0 ||
              (may_be_above &&
-              cli_path_is_within(fence->source, other->path)))) {
+              path_text_is_within(fence->source, other->path)))) {
             return true;
         }
     }
@@ -361,10 +399,15 @@ static bool is_listed_as_protected(const struct fence_plan *plan,
 }
 
 /* Refuses the import unless the destination is already protected. code is the
- * result of listing the subtree ACLs. Returns the exit status. */
+ * result of listing the subtree ACLs. Returns a result code. */
 static int check_hidden_fence(const struct fence_plan *plan,
                               const struct planned_fence *fence, int code)
 {
+    /* A copy has just seen that the subtree ACL exists. */
+    if (plan->import->is_copy &&
+        path_text_is_within(fence->target, fence->source)) {
+        return CORRAL_OK;
+    }
     if (code != CORRAL_OK && code != CORRAL_NO_AUTH) {
         return refuse_with_remedy(plan, code, fence->source,
                                   fence_list_explain_error(code));
@@ -373,23 +416,29 @@ static int check_hidden_fence(const struct fence_plan *plan,
                           : restores_below_fence(plan, fence) ||
                                 still_covers_target(plan, fence) ||
                                 find_fence_levels(plan, fence->target) == 0) {
-        return CLI_OK;
+        return CORRAL_OK;
     }
     return refuse_with_remedy(
         plan, CORRAL_NO_AUTH, fence->source,
-        "the exporting user could not read subtree ACLs, so the destination "
-        "must already have one (run 'corral subtree-acl set' as the "
-        "superuser)");
+        plan->import->is_copy
+            ? "the znodes could become public, and only a superuser without a "
+              "chroot can give the destination the same subtree ACL"
+            : "the exporting user could not read subtree ACLs, so the "
+              "destination "
+              "must already have one (run 'corral subtree-acl set' as the "
+              "superuser)");
 }
 
 /* ---- Running the plan ---- */
 
 static int plan_and_set_fences(struct fence_plan *plan)
 {
-    int code = fence_list_read_wait(plan->client, "/", &plan->existing);
-    int status = CLI_OK;
+    int code = plan->client == NULL
+                   ? CORRAL_NO_AUTH
+                   : fence_list_read_wait(plan->client, "/", &plan->existing);
+    int status = CORRAL_OK;
 
-    for (size_t i = 0; i < plan->count && status == CLI_OK; i++) {
+    for (size_t i = 0; i < plan->count && status == CORRAL_OK; i++) {
         struct planned_fence *fence = &plan->items[i];
 
         if (is_hidden(fence)) {
@@ -401,44 +450,83 @@ static int plan_and_set_fences(struct fence_plan *plan)
         } else if (code == CORRAL_NO_AUTH &&
                    (restores_below_fence(plan, fence) ||
                     still_covers_target(plan, fence))) {
-            import_warn(
-                plan->import,
-                text_printf("the exported znodes were protected by a "
-                            "subtree ACL at %.512s; only the superuser "
-                            "can check that the destination has the same "
-                            "protection",
-                            fence->line->fence));
+            task_warn(plan->import->task,
+                      "the exported znodes were protected by a "
+                      "subtree ACL at %.512s; only the superuser "
+                      "can check that the destination has the same "
+                      "protection",
+                      fence->line->fence);
         } else {
-            status = refuse_with_remedy(plan, code, fence->source,
-                                        fence_list_explain_error(code));
+            status = refuse_with_remedy(
+                plan, code, fence->source,
+                plan->client == NULL
+                    ? "subtree ACLs cannot be set through a chroot"
+                    : fence_list_explain_error(code));
         }
     }
     /* Enforcing a subtree ACL stops the dry run at the same path. */
-    status = status == CLI_OK ? set_fences(plan, false) : status;
-    return status == CLI_OK ? set_fences(plan, true) : status;
+    status = status == CORRAL_OK ? set_fences(plan, false) : status;
+    return status == CORRAL_OK ? set_fences(plan, true) : status;
 }
 
 int import_set_fences(struct import *import)
 {
-    struct fence_plan plan = {.import = import};
-    int status = CLI_OK;
+    struct fence_plan *plan = MEM_NEW(struct fence_plan);
+    int status;
 
-    if (import->fences_count == 0) {
-        return CLI_OK;
+    plan->import = import;
+    import->fence_plan = plan;
+    for (size_t i = 0; i < import->fences_count; i++) {
+        const struct export_line *line = &import->fences[i];
+
+        if (!fence_overlaps_path(slice_from_text(line->fence),
+                                 slice_from_text(import->root))) {
+            return task_refuse(import->task, CORRAL_BAD_ARGUMENTS, line->fence,
+                               "import: the file has a subtree ACL outside the "
+                               "exported subtree");
+        }
+        for (size_t k = 0; k < import->tops_count; k++) {
+            add_fence(plan, line, import->tops[k]);
+        }
     }
-    plan.client = cli_get_root_client(import->cli, &status);
-    plan.items = MEM_ARRAY(struct planned_fence, import->fences_count);
-    for (size_t i = 0; i < import->fences_count && status == CLI_OK; i++) {
-        status = add_fence(&plan, &import->fences[i]);
+    if (plan->count == 0) {
+        return CORRAL_OK;
     }
-    if (status == CLI_OK) {
-        status = plan_and_set_fences(&plan);
+    status = import->access->connect(import->access->arg, true, &plan->client);
+    return status == CORRAL_OK ? plan_and_set_fences(plan) : status;
+}
+
+static void remove_fence(const struct fence_plan *plan,
+                         const struct planned_fence *fence)
+{
+    struct fence_change change = {
+        .action = fence->line->trial ? FENCE_REMOVE_TRIAL : FENCE_REMOVE,
+        .path = fence->target};
+    int code = fence_change_wait(plan->client, &change);
+
+    /* Removing an enforced subtree ACL also removes the dry run at its path. */
+    if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
+        task_warn(plan->import->task,
+                  "an unused subtree ACL may remain at %.512s", fence->target);
     }
-    for (size_t i = 0; i < plan.count; i++) {
-        mem_free(plan.items[i].source);
-        mem_free(plan.items[i].target);
+}
+
+void import_finish_fences(struct import *import, bool undo)
+{
+    struct fence_plan *plan = import->fence_plan;
+
+    if (plan == NULL) {
+        return;
     }
-    mem_free(plan.items);
-    fence_list_deinit(&plan.existing);
-    return status;
+    for (size_t i = 0; i < plan->count; i++) {
+        if (undo && plan->items[i].added) {
+            remove_fence(plan, &plan->items[i]);
+        }
+        mem_free(plan->items[i].source);
+        mem_free(plan->items[i].target);
+    }
+    mem_free(plan->items);
+    fence_list_deinit(&plan->existing);
+    mem_free(plan);
+    import->fence_plan = NULL;
 }

@@ -1,5 +1,5 @@
 /* Parses and validates the JSON in request bodies and in export files. */
-#include "http/gateway/input.h"
+#include "admin/import/input.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
-#include "http/gateway/gateway_internal.h"
 #include "proto/txn.h"
 
 enum field_type {
@@ -49,6 +48,7 @@ static const struct key {
     {"stat", TYPE_ANY, 0},
     {"fence", TYPE_ID, 0},
     {"trial", TYPE_BOOL, 0},
+    {"children", TYPE_ANY, 0},
     {"used_count", TYPE_NUMBER, INT64_MAX >> 10},
     {"used_bytes", TYPE_NUMBER, INT64_MAX >> 10},
 };
@@ -119,19 +119,6 @@ cJSON *input_parse_text(struct slice text, const char **why)
         cJSON_Delete(json);
         json = NULL;
         *why = "unexpected text after the JSON value";
-    }
-    return json;
-}
-
-cJSON *input_parse_body(struct call *call)
-{
-    const char *reason = NULL;
-    cJSON *json = input_parse_text(http_body(call->request), &reason);
-    struct buf why = {0};
-
-    if (json == NULL) {
-        buf_printf(&why, "invalid request body: %s", reason);
-        call_refuse_input(call, "BAD_ARGUMENTS", &why);
     }
     return json;
 }

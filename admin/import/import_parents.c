@@ -7,11 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/import/import_internal.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/restore_znode.h"
-#include "tools/corral/backup/import.h"
-#include "tools/corral/text.h"
 
 #define TEN_DIGITS_MAX INT64_C(9999999999)
 
@@ -119,7 +118,7 @@ bool import_build_client_only_acl(struct import *import)
     if (import->client_only.count > 0) {
         return true;
     }
-    if (import->cli->auths_count > 0 || import->cli->operator_link != NULL) {
+    if (import->access->has_credentials) {
         import->client_only = corral_acl_creator;
         return true;
     }
@@ -148,7 +147,7 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
 {
     const struct corral_acl_list *acl = &node->line.acl;
 
-    if (acl->count == 0 || import->no_acl) {
+    if (acl->count == 0 || import->options.no_acl) {
         return &corral_acl_open;
     }
     if (import->restores ||
@@ -160,19 +159,18 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
         return acl;
     }
     if (!import_build_client_only_acl(import)) {
-        *status = cli_error_about(
-            import->cli, CLI_NO_AUTH,
+        *status = task_refuse(
+            import->task, CORRAL_NO_AUTH, node->path,
             "import: the ACL that the export file gives this znode does not "
             "allow you to create its children (authenticate with --auth, or "
-            "use --no-acl to ignore the exported ACLs)",
-            node->path);
+            "use --no-acl to ignore the exported ACLs)");
         return NULL;
     }
     node->acl_last = true;
     return &import->client_only;
 }
 
-/* Returns the exit status. */
+/* Returns a result code. */
 static int set_deferred_acl(struct import *import,
                             const struct import_node *node)
 {
@@ -183,13 +181,14 @@ static int set_deferred_acl(struct import *import,
         code = corral_set_acl_wait(import->client, node->path, &node->line.acl,
                                    -1, NULL);
     } while (code == CORRAL_CONNECTION_LOSS && ++tries < 5 &&
-             corral_connect_wait(import->client, import->cli->timeout_ms) ==
+             corral_connect_wait(import->client, import->access->timeout_ms) ==
                  CORRAL_OK);
     /* A container or TTL znode may have expired in the meantime. */
-    return cli_fail(import->cli, code == CORRAL_NO_NODE ? CORRAL_OK : code,
-                    "import: cannot set the exported ACL, so the znode keeps a "
-                    "temporary ACL that gives access only to you",
-                    node->path);
+    return task_fail(
+        import->task, code == CORRAL_NO_NODE ? CORRAL_OK : code,
+        "import: cannot set the exported ACL, so the znode keeps a "
+        "temporary ACL that gives access only to you",
+        node->path);
 }
 
 /* Sets the deferred ACLs, even if the import has failed. The requests are not
@@ -200,15 +199,15 @@ static int set_deferred_acls(struct import *import, int status)
 
     while ((node = import->late) != NULL) {
         if (node->may_keep_temporary_acl) {
-            import_warn(import,
-                        text_printf("%.512s may keep a temporary ACL that "
-                                    "gives access only to you (check it with "
-                                    "'corral getacl')",
-                                    node->path));
+            task_warn(import->task,
+                      "%.512s may keep a temporary ACL that "
+                      "gives access only to you (check it with "
+                      "'corral getacl')",
+                      node->path);
         } else {
             int failed = set_deferred_acl(import, node);
 
-            status = status == CLI_OK ? failed : status;
+            status = status == CORRAL_OK ? failed : status;
         }
         import->late = node->next;
         import_node_free(node);
@@ -237,14 +236,22 @@ static void free_acl_cache(struct import *import)
 
 /* Context of a request that reads or raises a parent's sequence counter. */
 struct counter_query {
-    struct cli_pipeline *pipe;
+    struct pipeline *pipe;
     struct import_parent *parent;
     char *path;
     struct corral *client;
 };
 
+static void init_counters_pipeline(const struct import *import,
+                                   struct pipeline *pipe)
+{
+    pipeline_init(pipe, *import->task, "import: restoring sequence counters");
+    pipe->step = "counters";
+    pipe->retry_option = import_retry_option(import);
+}
+
 static struct counter_query *create_query(const struct import *import,
-                                          struct cli_pipeline *pipe,
+                                          struct pipeline *pipe,
                                           struct import_parent *parent)
 {
     struct counter_query *query = MEM_NEW(struct counter_query);
@@ -257,7 +264,7 @@ static struct counter_query *create_query(const struct import *import,
 
 static void complete_query(struct counter_query *query, int code)
 {
-    cli_pipeline_complete_request(query->pipe, code, query->path, 0);
+    pipeline_complete_request(query->pipe, code, query->path, 0);
     mem_free(query->path);
     mem_free(query);
 }
@@ -286,11 +293,10 @@ static void on_parent_stat_reply(void *arg, const struct corral_result *result)
 static int read_parent_counters(struct import *import)
 {
     struct import_parent *parent = NULL;
-    struct cli_pipeline pipe;
+    struct pipeline pipe;
 
-    cli_pipeline_init(&pipe, import->cli,
-                      "import: restoring sequence counters");
-    pipe.retry_option = import_retry_option(import);
+    init_counters_pipeline(import, &pipe);
+    pipe.step = NULL; /* Reading is also part of the preparation. */
     while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
         struct counter_query *query;
         int code;
@@ -299,7 +305,7 @@ static int read_parent_counters(struct import *import)
             (import->restores && !import_parent_exceeds_limit(parent))) {
             continue;
         }
-        if (!cli_pipeline_reserve(&pipe, 0)) {
+        if (!pipeline_reserve(&pipe, 0)) {
             break;
         }
         query = create_query(import, &pipe, parent);
@@ -309,13 +315,13 @@ static int read_parent_counters(struct import *import)
             on_parent_stat_reply(query, &(struct corral_result){.code = code});
         }
     }
-    return cli_pipeline_wait_and_deinit(&pipe);
+    return pipeline_wait_and_deinit(&pipe);
 }
 
 static bool exceeds_create_limit(const struct import *import,
                                  const struct import_parent *parent)
 {
-    return !import->keep_numbers && import_parent_exceeds_limit(parent);
+    return !import->options.keep_numbers && import_parent_exceeds_limit(parent);
 }
 
 /* Returns true if the import raises the parent's counter to the target value.
@@ -328,6 +334,14 @@ static bool restores_counter(const struct import *import,
            !exceeds_create_limit(import, parent);
 }
 
+int64_t import_final_counter(const struct import *import,
+                             const struct import_parent *parent)
+{
+    return restores_counter(import, parent)
+               ? import_parent_target_counter(parent)
+               : 0;
+}
+
 int import_check_parents(struct import *import)
 {
     struct import_parent *parent = NULL;
@@ -335,51 +349,48 @@ int import_check_parents(struct import *import)
     bool checked = import->parents_checked;
 
     import->parents_checked = true;
-    while (status == CLI_OK && !checked &&
+    while (status == CORRAL_OK && !checked &&
            (parent = import_parents_next(&import->parents, parent)) != NULL) {
         if (parent->may_have_wrapped) {
-            import_warn(
-                import,
-                text_printf(
-                    "a child of %.512s has a number above the exported "
-                    "sequence counter, which older servers report modulo 2^31; "
-                    "if the child is sequential, export again from upgraded "
-                    "servers or correct \"sequence\" in the file, and repeat "
-                    "the import with %s",
-                    parent->path, import_retry_option(import)));
+            task_warn(
+                import->task,
+                "a child of %.512s has a number above the exported "
+                "sequence counter, which older servers report modulo 2^31; "
+                "if the child is sequential, export again from upgraded "
+                "servers or correct \"sequence\" in the file, and repeat "
+                "the import with %s",
+                parent->path, import_retry_option(import));
         }
-        if (exceeds_create_limit(import, parent) && import->renumber) {
+        if (exceeds_create_limit(import, parent) && import->options.renumber) {
             import_parent_renumber(parent);
         }
         if (import_parent_target_counter(parent) > TEN_DIGITS_MAX &&
             import_parent_target_counter(parent) <= ZK_SEQUENCE_RAISE_MAX) {
-            import_warn(
-                import,
-                text_printf("the sequence counter of %.512s has more than "
-                            "ten digits, which breaks the locks and queues "
-                            "of some clients, such as kazoo",
-                            parent->path));
+            task_warn(import->task,
+                      "the sequence counter of %.512s has more than "
+                      "ten digits, which breaks the locks and queues "
+                      "of some clients, such as kazoo",
+                      parent->path);
         }
         if (import_parent_target_counter(parent) > ZK_SEQUENCE_RAISE_MAX) {
-            return cli_error_about(import->cli, CLI_USAGE,
-                                   "import: the sequence counter is above the "
-                                   "maximum of 10^15 (use --renumber)",
-                                   parent->path);
+            return task_refuse(import->task, CORRAL_BAD_ARGUMENTS, parent->path,
+                               "import: the sequence counter is above the "
+                               "maximum of 10^15 (use --renumber)");
         }
         if (restores_counter(import, parent)) {
             continue;
         }
         if (parent->next >= 0) {
-            status = cli_error(
-                import->cli, CLI_USAGE,
+            status = task_refuse(
+                import->task, CORRAL_BAD_ARGUMENTS, NULL,
                 "import: advancing the sequence counter to %" PRId64
                 " would be slow on these servers (use --keep-numbers to do so "
                 "anyway, or "
                 "--renumber to number the sequential znodes from 0): %.512s",
                 parent->next, parent->path);
         } else {
-            cli_notice(
-                import->cli,
+            task_notice(
+                import->task,
                 "new sequential znodes will have lower numbers than the "
                 "imported ones (use --keep-numbers to prevent this): %.512s",
                 parent->path);
@@ -389,7 +400,7 @@ int import_check_parents(struct import *import)
 }
 
 struct counter_advance {
-    struct cli_pipeline *pipe;
+    struct pipeline *pipe;
     const char *path;
 };
 
@@ -398,10 +409,10 @@ static void on_advance_reply(void *arg, const struct corral_result *result)
     const struct counter_advance *advance = arg;
 
     /* A container or TTL znode may have expired in the meantime. */
-    cli_pipeline_complete_request(advance->pipe,
-                                  result->code == CORRAL_NO_NODE ? CORRAL_OK
-                                                                 : result->code,
-                                  advance->path, REQUEST_COST);
+    pipeline_complete_request(advance->pipe,
+                              result->code == CORRAL_NO_NODE ? CORRAL_OK
+                                                             : result->code,
+                              advance->path, REQUEST_COST);
 }
 
 /* Advances a parent's sequence counter to its target value by repeatedly
@@ -411,7 +422,7 @@ static int advance_counter(struct import *import, struct import_parent *parent)
     int64_t missing = import_parent_target_counter(parent) - parent->present;
     char *path = import_destination_path(import, parent->path);
     struct buf name = {0};
-    struct cli_pipeline pipe;
+    struct pipeline pipe;
     struct counter_advance advance = {&pipe, path};
     size_t most;
     struct corral_op *ops;
@@ -428,11 +439,9 @@ static int advance_counter(struct import *import, struct import_parent *parent)
         ops[2 * i + 1] = (struct corral_op){
             .type = CORRAL_OP_DELETE, .path = buf_text(&name), .version = -1};
     }
-    cli_pipeline_init(&pipe, import->cli,
-                      "import: restoring sequence counters");
-    pipe.retry_option = import_retry_option(import);
+    init_counters_pipeline(import, &pipe);
     pipe.total = ((uint64_t)missing + most - 1) / most;
-    while (missing > 0 && cli_pipeline_reserve(&pipe, REQUEST_COST)) {
+    while (missing > 0 && pipeline_reserve(&pipe, REQUEST_COST)) {
         size_t count = (uint64_t)missing < most ? (size_t)missing : most;
         int code = corral_multi(import->client, ops, 2 * count,
                                 on_advance_reply, &advance);
@@ -442,7 +451,7 @@ static int advance_counter(struct import *import, struct import_parent *parent)
         }
         missing -= (int64_t)count;
     }
-    status = cli_pipeline_wait_and_deinit(&pipe);
+    status = pipeline_wait_and_deinit(&pipe);
     mem_free(ops);
     buf_deinit(&name);
     mem_free(path);
@@ -454,7 +463,7 @@ static int advance_counters(struct import *import)
     struct import_parent *parent = NULL;
     int status = import_check_parents(import);
 
-    while (status == CLI_OK &&
+    while (status == CORRAL_OK &&
            (parent = import_parents_next(&import->parents, parent)) != NULL) {
         if (import_parent_target_counter(parent) > parent->children &&
             import_parent_target_counter(parent) > parent->present &&
@@ -475,13 +484,10 @@ static void on_denied_parent_stat(void *arg, const struct corral_result *result)
     struct counter_query *query = arg;
 
     if (query->parent->next > INT32_MAX) {
-        char *text =
-            text_printf("the sequence counter of %.512s may be too low: "
-                        "raising it above 2147483647 requires ADMIN permission",
-                        query->path);
-
-        cli_warn(query->pipe->cli, text);
-        mem_free(text);
+        task_warn(&query->pipe->task,
+                  "the sequence counter of %.512s may be too low: "
+                  "raising it above 2147483647 requires ADMIN permission",
+                  query->path);
     }
     complete_query(query,
                    result->code == CORRAL_NO_AUTH ? CORRAL_OK : CORRAL_NO_AUTH);
@@ -506,23 +512,19 @@ static void on_parent_finished(void *arg, const struct corral_result *result)
 static int finish_parents(struct import *import)
 {
     struct import_parent *parent = NULL;
-    struct cli_pipeline pipe;
+    struct pipeline pipe;
 
-    cli_pipeline_init(&pipe, import->cli,
-                      "import: restoring sequence counters");
-    pipe.retry_option = import_retry_option(import);
+    init_counters_pipeline(import, &pipe);
     while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
-        struct restore_znode znode = {
-            .sequence = restores_counter(import, parent)
-                            ? import_parent_target_counter(parent)
-                            : 0};
+        struct restore_znode znode = {.sequence =
+                                          import_final_counter(import, parent)};
         struct counter_query *query;
         int code;
 
         if (!parent->unfinished && znode.sequence == 0) {
             continue;
         }
-        if (!cli_pipeline_reserve(&pipe, 0)) {
+        if (!pipeline_reserve(&pipe, 0)) {
             break;
         }
         query = create_query(import, &pipe, parent);
@@ -533,7 +535,7 @@ static int finish_parents(struct import *import)
             complete_query(query, code);
         }
     }
-    return cli_pipeline_wait_and_deinit(&pipe);
+    return pipeline_wait_and_deinit(&pipe);
 }
 
 /* Finishes the parents, unless the import has stopped early. The final ACLs
@@ -541,22 +543,20 @@ static int finish_parents(struct import *import)
 static int finish_unless_stopped(struct import *import, int status)
 {
     bool stopped =
-        import->pipe.stop || (status != CLI_OK && import->pipe.failed == 0);
+        import->pipe.stop || (status != CORRAL_OK && import->pipe.failed == 0);
     int finished = stopped ? status : finish_parents(import);
     /* With --skip-existing, a skipped parent may have been changed too. */
-    bool changed = import->created + import->overwritten > 0 ||
-                   (import->skip && import->skipped > 0);
+    bool changed = import->result->created + import->result->overwritten > 0 ||
+                   (import->options.skip && import->result->skipped > 0);
 
-    if (finished != CLI_OK && changed) {
-        import_warn(
-            import,
-            text_printf(
-                "the import is incomplete; until you run it again with %s, "
-                "sequence counters may be too low, container and TTL znodes "
-                "may not expire, and parents may have temporary ACL entries",
-                import_retry_option(import)));
+    if (finished != CORRAL_OK && changed && !import->is_copy) {
+        task_warn(import->task,
+                  "the import is incomplete; until you run it again with %s, "
+                  "sequence counters may be too low, container and TTL znodes "
+                  "may not expire, and parents may have temporary ACL entries",
+                  import_retry_option(import));
     }
-    return status != CLI_OK ? status : finished;
+    return status != CORRAL_OK ? status : finished;
 }
 
 int import_complete_parents(struct import *import, int status)
@@ -564,7 +564,7 @@ int import_complete_parents(struct import *import, int status)
     if (import->restores) {
         return finish_unless_stopped(import, status);
     }
-    if (status == CLI_OK) {
+    if (status == CORRAL_OK) {
         status = advance_counters(import);
     }
     status = set_deferred_acls(import, status);

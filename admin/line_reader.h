@@ -4,8 +4,8 @@
  * Use this module for input of any length and for interactive input. For small
  * files that must exist, use base/text_file.h. Do not use it for znode data,
  * which is binary. */
-#ifndef CORRAL_TOOLS_CORRAL_TEXT_FILE_H
-#define CORRAL_TOOLS_CORRAL_TEXT_FILE_H
+#ifndef CORRAL_ADMIN_LINE_READER_H
+#define CORRAL_ADMIN_LINE_READER_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,7 +13,7 @@
 
 #include "base/buf.h"
 
-struct cli_lines {
+struct line_reader {
     FILE *file;        /* Input stream, owned by the caller. */
     struct buf bytes;  /* Raw input up to an LF. */
     struct slice rest; /* Buffered text that has not been returned yet. */
@@ -25,13 +25,13 @@ struct cli_lines {
 };
 
 /* Initializes a reader. file must be positioned at its beginning. */
-void cli_lines_init(struct cli_lines *lines, FILE *file);
+void line_reader_init(struct line_reader *lines, FILE *file);
 /* Returns the next line without its line ending. The line is NUL-terminated,
  * has no embedded NUL, and is valid until the next call. Returns NULL at the
  * end of the file or on error, in which case lines->error is a static
  * message. */
-char *cli_lines_next(struct cli_lines *lines, size_t *len);
+char *line_reader_next(struct line_reader *lines, size_t *len);
 /* Wipes and frees the buffer, since the last line may contain a credential. */
-void cli_lines_deinit(struct cli_lines *lines);
+void line_reader_deinit(struct line_reader *lines);
 
 #endif

@@ -2,11 +2,11 @@
  * before the import changes anything. */
 #include <inttypes.h>
 
+#include "admin/import/import_internal.h"
 #include "base/mem.h"
 #include "client-lib/restore_znode.h"
 #include "client-lib/session/server_kind.h"
 #include "client-lib/wait.h"
-#include "tools/corral/backup/import.h"
 
 static int probe_restore(struct corral *client)
 {
@@ -19,7 +19,8 @@ static int probe_restore(struct corral *client)
  * operation expects a version that a new znode cannot have. */
 static int probe_ttl(const struct import *import)
 {
-    const char *path = import->to != NULL ? import->to : import->root;
+    const char *path =
+        import->options.to != NULL ? import->options.to : import->root;
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_CREATE,
          .path = path,
@@ -36,15 +37,12 @@ static int probe_ttl(const struct import *import)
 static void warn_type_is_lost(const struct import *import, const char *type,
                               uint64_t count, const char *cause)
 {
-    char *text = text_printf("import: %" PRIu64 " %s znode(s) will be imported "
-                             "as persistent znodes, which never expire, "
-                             "because %s",
-                             count, type, cause);
-
     if (count > 0) {
-        cli_warn(import->cli, text);
+        task_warn(import->task,
+                  "%s: %" PRIu64 " %s znode(s) will be imported as persistent "
+                  "znodes, which never expire, because %s",
+                  import->what, count, type, cause);
     }
-    mem_free(text);
 }
 
 /* Sets import->lacks_containers and import->lacks_ttls. Returns a result code
@@ -82,5 +80,5 @@ int import_check_servers(struct import *import)
     if (code == CORRAL_OK || code == CORRAL_UNIMPLEMENTED) {
         code = check_types(import);
     }
-    return cli_fail(import->cli, code, "import", NULL);
+    return task_fail(import->task, code, import->what, NULL);
 }

@@ -5,8 +5,8 @@
  * that operation, an import either advances a new parent's counter to the
  * original value by creating znodes, or gives the children lower numbers. This
  * module only computes the values and performs no I/O. */
-#ifndef CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
-#define CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
+#ifndef CORRAL_ADMIN_IMPORT_PARENTS_H
+#define CORRAL_ADMIN_IMPORT_PARENTS_H
 
 #include <corral/corral.h>
 
@@ -34,6 +34,7 @@ struct import_parent {
     /* True if a child's number is at least 2^31 and far above the counter in
      * the file. That counter may therefore have lost its high bits. */
     bool may_have_wrapped;
+    bool in_transaction; /* True if an atomic import creates the znode. */
     bool unfinished; /* True if the znode was sent with ZK_ZNODE_UNFINISHED. */
     char path[];     /* Path as written in the file. */
 };

@@ -1,11 +1,11 @@
 /* Parses the JSON lines of an export file. This module performs no I/O. */
-#include "tools/corral/backup/export_format.h"
+#include "admin/import/export_format.h"
 
 #include <string.h>
 
-#include "base/err.h"
 #include "admin/export_json.h"
-#include "http/gateway/input.h"
+#include "admin/import/input.h"
+#include "base/err.h"
 #include "proto/path.h"
 
 static bool has_key(const cJSON *json, const char *key)

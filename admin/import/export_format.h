@@ -1,13 +1,13 @@
 /* Parses the format that export writes and import reads. An export has one JSON
  * object per line: a header with the root path, one line per subtree ACL and
  * per znode, and a trailer with the number of znodes. */
-#ifndef CORRAL_TOOLS_CORRAL_BACKUP_EXPORT_FORMAT_H
-#define CORRAL_TOOLS_CORRAL_BACKUP_EXPORT_FORMAT_H
+#ifndef CORRAL_ADMIN_IMPORT_EXPORT_FORMAT_H
+#define CORRAL_ADMIN_IMPORT_EXPORT_FORMAT_H
 
 #include <cJSON.h>
+#include <corral/corral.h>
 
 #include "base/buf.h"
-#include "tools/corral/cli.h"
 
 /* One parsed line of an export. A zeroed struct is empty. */
 struct export_line {
@@ -35,14 +35,5 @@ struct export_line {
 int export_line_parse(const char *line, size_t len, struct export_line *node,
                       struct buf *why);
 void export_line_deinit(struct export_line *node);
-
-/* Opens the input so that it can be read twice. Input from a pipe is first
- * copied to a temporary file. Returns NULL after reporting an error of the
- * command what. The caller must pass the result to cli_close_input(). */
-FILE *cli_open_rewindable(const struct cli *cli, const char *what,
-                          const char *name);
-
-extern const struct cli_option cli_import_options[];
-int cli_import(struct cli *cli, const struct cli_args *args);
 
 #endif

@@ -1,6 +1,6 @@
 /* Tracks the parent znodes in an import file and the sequence numbers of their
  * children. */
-#include "tools/corral/backup/parents.h"
+#include "admin/import/parents.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
