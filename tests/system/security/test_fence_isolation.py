@@ -395,6 +395,7 @@ HTTP = {
     'DELETE tree': Row(call('DELETE tree', paths=ROOTS[::-1])),
     'GET find': Row(call('GET find', *FILTERS, paths=ROOTS)),
     'GET du': Row(call('GET du', *FILTERS, paths=ROOTS)),
+    'GET usage': Row(call('GET usage', paths=ROOTS)),
     'GET export': Row(call('GET export', '', '?stat', '?at=now', paths=ROOTS)),
     'POST import': Row(call(
         'POST import', *('?%s=%s%s' % (name, path, option)
@@ -408,7 +409,8 @@ HTTP = {
         call('POST copy', '?to=' + HERE, '?to=' + GONE, paths=[BELL]))),
     'GET acl': Row(call('GET acl', '', '?at=now')),
     'PUT acl': Row(call('PUT acl', '?version=1', '', body=OPEN)),
-    'GET quota': Row(call('GET quota', paths=(FENCED, HERE, ABOVE))),
+    'GET quota': Row(call('GET quota', '', '?covering',
+                          paths=(FENCED, HERE, ABOVE))),
     'PUT quota': Row(call('PUT quota', paths=(FENCED, HERE),
                           body='{"count":5}'), SUPER),
     'DELETE quota': Row(call('DELETE quota', paths=(FENCED, HERE)), SUPER),
