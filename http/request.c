@@ -321,6 +321,8 @@ struct buf http_take_body(struct http_request *request)
     struct buf body = request->body;
 
     request->body = (struct buf){0};
+    request->http->bodies -= request->counted;
+    request->counted = 0;
     return body;
 }
 

@@ -216,7 +216,7 @@ static int write_nodes(struct copy *copy)
     pipe->ignores_lost = true;
     for (size_t i = 0;
          i < copy->tops_count && pipeline_reserve(pipe, PIPELINE_ALONE); i++) {
-        if (copy->walk.stopped) {
+        if (copy->refusal != CORRAL_OK) {
             pipeline_release(pipe, PIPELINE_ALONE);
             break;
         }

@@ -2,6 +2,7 @@
  * validates the file, and a second pass creates the znodes. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "admin/import/import_internal.h"
@@ -239,6 +240,40 @@ static int record_line(struct import *import, struct export_line *line)
     return CORRAL_OK;
 }
 
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Checks that each znode of an export of "/" is at or below a top znode,
+ * because only the top znodes inherit the subtree ACLs. */
+static int check_tops(struct import *import)
+{
+    const struct import_parent *parent = NULL;
+    int status = CORRAL_OK;
+
+    if (import->tops_count > 1) {
+        qsort((void *)import->tops, import->tops_count, sizeof(char *),
+              compare_paths);
+    }
+    while (status == CORRAL_OK &&
+           (parent = import_parents_next(&import->parents, parent)) != NULL) {
+        char *top = text_copy(
+            slice_make(parent->path, 1 + strcspn(parent->path + 1, "/")));
+
+        if (top[1] != '\0' &&
+            (import->tops_count == 0 ||
+             bsearch((void *)&top, (void *)import->tops, import->tops_count,
+                     sizeof(char *), compare_paths) == NULL)) {
+            status = task_refuse(import->task, CORRAL_BAD_ARGUMENTS, top,
+                                 "import: the file has descendants of this "
+                                 "znode, but not the znode itself");
+        }
+        mem_free(top);
+    }
+    return status;
+}
+
 /* Validates the whole file before anything is changed, and then rewinds it. */
 static int check_file(struct import *import, FILE *file)
 {
@@ -249,6 +284,8 @@ static int check_file(struct import *import, FILE *file)
     }
     if (status == CORRAL_OK && !import->without_root) {
         add_top(import, import->root);
+    } else if (status == CORRAL_OK && !import->is_copy) {
+        status = check_tops(import);
     }
     if (status == CORRAL_OK && fseek(file, 0, SEEK_SET) != 0) {
         status = task_refuse(import->task, CORRAL_BAD_ARGUMENTS, NULL,

@@ -1,9 +1,7 @@
 /* Dialogs that create, copy, move, export and import znodes. Each dialog
  * asks for confirmation and then shows the progress of the operation. */
 import { api, apiPath, join, nameOf, parentOf } from "./api.js";
-import { createNodes, exportSiblings, moveSubtree, parseExport, readSiblings }
-    from "./copies.js";
-import { createWithFences, escapesHiddenFence } from "./copy_fences.js";
+import { exportSiblings, exportSubtree, transfer } from "./copies.js";
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
@@ -60,32 +58,15 @@ export function explainBackup() {
 /* ---- Copying and moving ---- */
 
 const COPY_LIMITS_HINT = "Quotas are not included.";
-const FENCES_UNREADABLE = "The ensemble has subtree ACLs, which only a superuser can "
-    + "read, and only if the console does not use a chroot.";
-
-/**
- * Throws if a znode would leave a subtree ACL that the user may not read.
- * @param {string} verb
- * @param {import("./copies.js").Copy} copy
- * @param {import("./copies.js").Rename} rename
- */
-function checkHiddenFences(verb, copy, rename) {
-    if (escapesHiddenFence(copy, rename)) {
-        throw new Error(`Nothing was ${verb}, because private znodes could become `
-            + `public. ${FENCES_UNREADABLE} Log in as a superuser, or export the znodes `
-            + "and use “corral import --no-subtree-acls”.");
-    }
-}
 
 /**
  * Notifies the user that ephemeral znodes were skipped, if there are any.
- * @param {import("./copies.js").Exported[]} ephemerals
+ * @param {import("./copies.js").Outcome} outcome
  */
-function reportSkippedEphemerals(ephemerals) {
-    if (ephemerals.length > 0) {
-        showToast(`Skipped ${pluralize(ephemerals.length, "ephemeral znode")}${
-            ephemerals.length === 1 ? ":" : ", including"} ${
-            escapeInvisible(ephemerals[0].path)}.`);
+function reportSkippedEphemerals({ ephemerals_left_out: count, first_ephemeral: first }) {
+    if (first !== undefined) {
+        showToast(`Skipped ${pluralize(count, "ephemeral znode")}${
+            count === 1 ? ":" : ", including"} ${escapeInvisible(first)}.`);
     }
 }
 
@@ -99,14 +80,13 @@ function describePaths(paths) {
 }
 
 /**
- * Prompts for a destination, reads the subtrees, and passes them to act.
- * @param {string} verb the name of the operation, such as "Copy"
+ * Prompts for a destination, and copies or moves the subtrees there.
+ * @param {"Copy" | "Move"} verb
  * @param {string[]} paths one path, or several siblings
  * @param {string} hint
- * @param {(copy: import("./copies.js").Copy, rename: import("./copies.js").Rename, status: HTMLElement, signal: AbortSignal) => Promise<void>} act
  * @returns {Promise<string | null>} the destination, or null if cancelled
  */
-function promptForTarget(verb, paths, hint, act) {
+function promptForTarget(verb, paths, hint) {
     const [first] = paths, parent = parentOf(first);
     const place = paths.length === 1 ? field("Destination path", "target", {
         required: true, value: first, pattern: "/.*[^\\/]",
@@ -117,18 +97,13 @@ function promptForTarget(verb, paths, hint, act) {
     return showDialog(`${verb} ${describePaths(paths)}`, [
         place, h("p", { class: "hint" }, `${hint} ${COPY_LIMITS_HINT}`),
     ], verb, async (form, status, signal) => {
-        const target = formValue(form, "target");
+        const to = formValue(form, "target"), several = paths.length > 1;
 
-        if (paths.some((path) => target === path || target.startsWith(`${path}/`))) {
-            throw new Error("The destination must be outside the source subtree.");
-        }
-        const all = await readSiblings(paths, (found) =>
-            showProgress(status, `Read ${pluralize(found, "znode")}`, NaN), signal);
-
-        await act(all, (from) => paths.length === 1
-            ? target + from.slice(first.length)
-            : join(target, from.slice(join(parent, "").length)), status, signal);
-        return target;
+        reportSkippedEphemerals(await transfer(apiPath("copy", several ? parent : first), {
+            query: { to, move: verb === "Move" }, signal,
+            body: JSON.stringify(several ? { children: paths.map(nameOf) } : {}),
+        }, status));
+        return to;
     });
 }
 
@@ -139,13 +114,7 @@ function promptForTarget(verb, paths, hint, act) {
  */
 export function copyNodes(paths) {
     return promptForTarget("Copy", paths,
-        "The copy includes all descendants, except for ephemeral znodes.",
-        async (copy, rename, status, signal) => {
-            checkHiddenFences("copied", copy, rename);
-            await createWithFences(copy, rename,
-                () => createNodes(copy.nodes, rename, status, signal));
-            reportSkippedEphemerals(copy.ephemerals);
-        });
+        "The copy includes all descendants, except for ephemeral znodes.");
 }
 
 /**
@@ -156,18 +125,7 @@ export function copyNodes(paths) {
 export function moveNodes(paths) {
     return promptForTarget("Move", paths,
         "A small subtree (up to 200 znodes and about 400 kB) is moved atomically. "
-        + "A larger subtree is copied and then deleted.",
-        async (copy, rename, status, signal) => {
-            const { nodes, ephemerals } = copy;
-
-            if (ephemerals.length > 0) {
-                throw new Error(`Cannot move ${escapeInvisible(ephemerals[0].path)}: `
-                    + "ephemeral znodes belong to their sessions.");
-            }
-            checkHiddenFences("moved", copy, rename);
-            await createWithFences(copy, rename,
-                () => moveSubtree(nodes, rename, status, signal));
-        });
+        + "A larger subtree is copied and then deleted.");
 }
 
 /* ---- Export and import ---- */
@@ -186,13 +144,9 @@ export async function exportNodes(paths) {
                 escapeInvisible(top)}.`),
         h("p", { class: "hint" }, COPY_LIMITS_HINT),
     ], "Export", async (_form, status, signal) => {
-        const file = paths.length > 1
-            ? await exportSiblings(paths, signal)
-            : await api.call(apiPath("export", top), { signal })
-                .then((response) => response.blob());
+        const file = paths.length > 1 ? await exportSiblings(paths, signal)
+            : await exportSubtree(top, signal);
 
-        /* Parsing throws if the download was truncated. */
-        parseExport(new Uint8Array(await file.arrayBuffer()));
         showProgress(status, "", 1);
         download(file, `${nameOf(top) || "root"}.jsonl`);
         return true;
@@ -210,23 +164,14 @@ export function importNodes(parent) {
             accept: ".jsonl,.ndjson,application/x-ndjson" }),
         h("p", { class: "hint" }, "Select a file that was created by Export or by "
             + "“corral export”. The import stops if a znode already exists, and never "
-            + "overwrites data."),
+            + "overwrites data. For a file above 32 MB, or for options such as "
+            + "--skip-existing, use “corral import”."),
     ], "Import", async (form, status, signal) => {
         const file = /** @type {File} */ (new FormData(form).get("file"));
-        const copy = parseExport(new Uint8Array(await file.arrayBuffer()));
-        const { root, nodes, ephemerals } = copy;
-        const above = parentOf(root);
-        const rename = (/** @type {string} */ path) =>
-            join(parent, path.slice(above === "/" ? 1 : above.length + 1));
-        const made = nodes.filter(({ path }) => path !== "/");
-        const top = nodes.find(({ path }) => path === "/");
+        const outcome = await transfer("/import",
+            { query: { under: parent }, body: file, signal }, status);
 
-        await createWithFences({ ...copy, nodes: made }, rename,
-            () => createNodes(made, rename, status, signal));
-        reportSkippedEphemerals(ephemerals);
-        if (top?.data || top?.data_base64 || top?.acl) {
-            showToast("Skipped the data and ACL of /, because the root already exists.");
-        }
-        return made.length > 0 ? rename(made[0].path) : parent;
+        reportSkippedEphemerals(outcome);
+        return outcome.path;
     });
 }

@@ -1,27 +1,26 @@
 /* The "Deleted znodes" page. It lists znodes that were deleted and not
  * recreated, shows who deleted them, and offers to restore them. A recursive
- * deletion appears as a single row. */
-import { linkTo, parentOf } from "./api.js";
+ * deletion appears as a single row, even if its root has been recreated. */
+import { api, apiPath, isUnavailable, linkTo, parentOf } from "./api.js";
 import { field, formValue, runAndReportErrors } from "./dialogs.js";
 import { button, h, labelCells, setChildren } from "./dom.js";
-import { gapText, hidesAuthors, historyErrorNotice, loadingNotice, Log, renderAuthor,
-    renderTime } from "./history.js";
+import { gapText, hidesAuthors, historyErrorNotice, isDeletion, loadingNotice, Log,
+    previousZxid, renderAuthor, renderTime } from "./history.js";
 import { adminOnlyHint } from "./login.js";
-import { undelete } from "./plans.js";
+import { PAUSE_MS, undelete } from "./plans.js";
 import { escapeInvisible, formatDate, pluralize } from "./text.js";
 
 /** @typedef {import("./history.js").Change} Change */
 /**
  * A deleted subtree. "top" is the deletion of its root, "first" is its oldest
- * deletion, and "below" counts its descendants.
- * @typedef {{top: Change, first: Change, below: number}} Deletion
+ * deletion, and "below" counts its descendants. "recreated" is true if the root
+ * exists again.
+ * @typedef {{top: Change, first: Change, below: number, recreated?: boolean}} Deletion
  */
 
 const TITLES = ["Znode", "Time", "Deleted by", ""];
 // Each load stops after this many rows or log pages, whichever comes first.
 const ROWS = 50, PAGES = 20;
-// The longest interval between two deletions of the same recursive delete.
-const PAUSE_MS = 10000;
 
 /**
  * Returns true if two deletions appear to be part of the same recursive delete,
@@ -31,6 +30,32 @@ const PAUSE_MS = 10000;
  */
 function isSameRecursiveDelete(older, newer) {
     return older.session === newer.session && newer.time - older.time <= PAUSE_MS;
+}
+
+/**
+ * Returns the deletion that preceded the creation of an existing znode, if the
+ * znode was created after the given change.
+ * @param {string} path
+ * @param {Change} change
+ * @param {HTMLElement} status
+ * @returns {Promise<Change | undefined>}
+ */
+async function findDeletionBeforeRecreation(path, change, status) {
+    try {
+        const { stat } = await api.json(apiPath("node", path), { query: { nodata: true } });
+
+        if (BigInt(stat.czxid) < BigInt(change.zxid)) {
+            return undefined;
+        }
+        const log = new Log(path, { at: previousZxid(String(stat.czxid)), limit: 1 });
+
+        return (await log.nextPage(status)).find(isDeletion);
+    } catch (error) {
+        if (isUnavailable(error)) {
+            throw error;
+        }
+        return undefined; /* The znode is missing or unreadable. */
+    }
 }
 
 export class DeletedNodes {
@@ -63,6 +88,11 @@ export class DeletedNodes {
          * @type {Map<string, Deletion>}
          */
         this.byPath = new Map();
+        /**
+         * The last deletion of each recreated ancestor that has been looked up.
+         * @type {Map<string, Change | undefined>}
+         */
+        this.ancestors = new Map();
         this.reached = 0; // The time of the oldest change read so far.
     }
 
@@ -83,6 +113,7 @@ export class DeletedNodes {
             user: formValue(this.form, "user").trim() || false });
         this.rows = [];
         this.byPath.clear();
+        this.ancestors = new Map();
         setChildren(this.body);
         return this.loadMore();
     }
@@ -105,13 +136,42 @@ export class DeletedNodes {
         return undefined;
     }
 
-    /** @param {Change} change */
-    add(change) {
-        const own = { top: change, first: change, below: 0 };
+    /**
+     * Returns the deletion of the highest ancestor that was deleted with this
+     * znode and then recreated. The log of deleted znodes omits such ancestors.
+     * @param {Change} change
+     * @param {HTMLElement} status
+     */
+    async findRecreatedRoot(change, status) {
+        const { ancestors } = this, scope = this.log.path;
+        let top = change;
+
+        while (top.path !== scope && parentOf(top.path) !== "/") {
+            const path = parentOf(top.path);
+
+            if (!ancestors.has(path)) {
+                ancestors.set(path, await findDeletionBeforeRecreation(path, top, status));
+            }
+            const above = ancestors.get(path);
+
+            if (above === undefined || !isSameRecursiveDelete(top, above)) {
+                break;
+            }
+            top = above;
+        }
+        return top;
+    }
+
+    /**
+     * @param {Change} change
+     * @param {HTMLElement} status
+     */
+    async add(change, status) {
+        const { log } = this;
 
         this.reached = change.time;
         if (change.type === "gap") {
-            this.rows.push(own);
+            this.rows.push({ top: change, first: change, below: 0 });
             return;
         }
         const whole = this.findAncestorDeletion(change);
@@ -120,8 +180,14 @@ export class DeletedNodes {
             whole.first = change;
             whole.below++;
         } else if (change.stat.owner === null || this.form.ephemeral.checked) {
-            this.rows.push(own);
-            this.byPath.set(change.path, own);
+            const top = await this.findRecreatedRoot(change, status);
+            const recreated = top !== change;
+            const own = { top, first: change, below: Number(recreated), recreated };
+
+            if (log === this.log) {
+                this.rows.push(own);
+                this.byPath.set(top.path, own);
+            }
         }
     }
 
@@ -132,12 +198,14 @@ export class DeletedNodes {
         this.body.append(status);
         try {
             for (let i = 0; i < PAGES && this.rows.length < wanted && !log.ended; i++) {
-                const page = await log.nextPage(status);
-
+                for (const change of await log.nextPage(status)) {
+                    if (log === this.log) {
+                        await this.add(change, status);
+                    }
+                }
                 if (log !== this.log) {
                     return;
                 }
-                page.forEach((change) => this.add(change));
             }
             this.draw();
         } catch (error) {
@@ -168,11 +236,12 @@ export class DeletedNodes {
      * final only if the older part of the log cannot continue the deletion.
      * @param {Deletion} deletion
      */
-    describeDescendants({ top, first, below }) {
+    describeDescendants({ top, first, below, recreated }) {
         const partial = !this.log.ended && first.time - this.reached <= PAUSE_MS;
 
         if (below > 0) {
-            return `and ${partial ? "at least " : ""}${pluralize(below, "descendant")}`;
+            return `${recreated ? "exists again, but lacks" : "and"} ${
+                partial ? "at least " : ""}${pluralize(below, "descendant")}`;
         }
         return partial && top.stat.cversion > 0 && "and possibly descendants";
     }

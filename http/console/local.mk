@@ -8,7 +8,6 @@ console_files = \
 	http/console/code.js \
 	http/console/connections.js \
 	http/console/copies.js \
-	http/console/copy_fences.js \
 	http/console/data.js \
 	http/console/deleted_nodes.js \
 	http/console/deletion.js \

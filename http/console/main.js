@@ -238,6 +238,8 @@ async function logInOrOut() {
         return null;
     }
     unsaved.clear();
+    deleted.clear();
+    document.querySelector("#toasts")?.replaceChildren();
     api.setLogin(null);
     showToast("Logged out.");
     return loadOrPromptLogin();

@@ -31,12 +31,15 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {string | null} refused
  * @property {Step[]} steps
  */
+/** @typedef {Record<string, string | number | boolean>} Query */
 
 // The number of steps that are listed initially, and the largest plan whose
 // steps start expanded.
 const SHOWN = 200, OPENED = 3;
 // The delay after which a dialog explains why the preview is slow.
 const SLOW_MS = 2000;
+// The longest interval between two deletions of the same recursive delete.
+export const PAUSE_MS = 10000;
 
 /** @type {Record<string, string>} */
 const VERBS = { create: "create", set: "update", "set-acl": "change the ACL of",
@@ -108,6 +111,20 @@ function drawFirstSteps(steps, draw) {
     return [...steps.slice(0, SHOWN).map(draw), rest];
 }
 
+/**
+ * Returns a notice if a step puts old data under an ACL that it did not have.
+ * @param {Step[]} steps
+ */
+function keptAclNotice(steps) {
+    const step = steps.find(({ action, then, now }) =>
+        action === "set" && JSON.stringify(then?.acl) !== JSON.stringify(now?.acl));
+
+    return step !== undefined && !steps.some(({ action }) => action === "set-acl") &&
+        h("div", { class: "notice" }, h("p", {}, "The ACL has changed as follows since "
+            + "then. The restored data will have the current ACL."),
+        aclDifference(step.then, step.now));
+}
+
 /** @param {Plan} plan */
 function drawPlan(plan) {
     const { zxid, clock_went_back: wentBack, cause, refused, steps: all } = plan;
@@ -133,6 +150,7 @@ function drawPlan(plan) {
             + "are interrupted, repeat this action with the same point in time."),
         h("div", { class: "steps" }, drawFirstSteps(steps, (step) =>
             drawStep(step, steps.length <= OPENED))),
+        keptAclNotice(steps),
         staying.length > 0 && h("div", { class: "notice chosen" },
             h("p", {}, "These znodes will not be changed:"),
             drawFirstSteps(staying, ({ path, because }) => h("div", {},
@@ -147,14 +165,14 @@ class ShownPlan {
     /** @param {string} call the API route, such as "/revert/app" */
     constructor(call) {
         this.call = call;
-        /** @type {Record<string, string | boolean>} */
+        /** @type {Query} */
         this.query = {};
         /** @type {Plan | null} */
         this.plan = null;
         this.element = h("div", { class: "plan" }, h("p", {}, "Preparing a preview…"));
     }
 
-    /** @param {Record<string, string | boolean>} query */
+    /** @param {Query} query */
     async load(query) {
         const timer = setTimeout(() => {
             if (query === this.query) {
@@ -186,7 +204,7 @@ class ShownPlan {
         this.query = {};
         this.plan = null;
         setChildren(this.element,
-            h("p", { class: "hint" }, "Press Enter to preview the changes."));
+            h("p", { class: "hint" }, "Press Enter or select Restore to preview the changes."));
     }
 
     async execute() {
@@ -197,7 +215,7 @@ class ShownPlan {
         }
         /* Keep the previewed point in time, because a relative age or "the latest
          * deletion" can select a different one in the next request. */
-        const pinned = { ...query, at: "at" in query && plan.zxid };
+        const pinned = { ...query, pause: false, at: "at" in query && plan.zxid };
 
         try {
             await api.call(this.call, { method: "POST",
@@ -222,17 +240,20 @@ class ShownPlan {
  * Shows the dialog that restores znodes. Returns true if the plan was executed.
  * @param {string} title
  * @param {string} call
- * @param {string | false} first
- *     the initial point in time, or false to let the API choose
+ * @param {Query} first the initial query; "at" is false to let the API choose
  * @returns {Promise<boolean>}
  */
 async function showRestoreDialog(title, call, first) {
     const shown = new ShownPlan(call);
     const moment = field("Point in time (a zxid, an age such as 10m, or a timestamp such "
         + "as 2026-01-31T14:30:00Z)", "at",
-        { value: first, oninput: () => shown.discard() });
+        { value: first.at, oninput: () => shown.discard() });
     const input = /** @type {HTMLInputElement} */ (moment.querySelector("input"));
-    const loaded = shown.load({ at: first }).then(() => {
+    /** @type {HTMLInputElement} */
+    const withAcl = h("input", { type: "checkbox", name: "acl", onchange: () => preview() });
+    const preview = () => shown.load({ ...first, at: input.value.trim(),
+        keep_acls: Boolean(first.keep_acls) && !withAcl.checked });
+    const loaded = shown.load(first).then(() => {
         input.value = input.value || (shown.plan?.zxid ?? "");
     });
 
@@ -241,21 +262,28 @@ async function showRestoreDialog(title, call, first) {
     input.addEventListener("keydown", (event) => {
         if (event.key === "Enter") {
             event.preventDefault();
-            shown.load({ at: input.value.trim() });
+            preview();
         }
     });
-    return await showDialog(title, [moment, shown.element], "Restore",
-        () => shown.execute(), "", loaded) ?? false;
+    return await showDialog(title, [moment, Boolean(first.keep_acls) &&
+        h("label", { class: "check" }, withAcl, "Also restore the ACL"), shown.element,
+    ], "Restore", async () => {
+        if (shown.plan !== null) {
+            return shown.execute();
+        }
+        await preview();
+        throw new Error("Nothing has been restored yet. Review the preview first.");
+    }, "", loaded) ?? false;
 }
 
 /**
- * Shows the dialog that reverts one znode to its state at a zxid.
+ * Shows the dialog that reverts the data of one znode to its state at a zxid.
  * @param {string} path
  * @param {string} zxid
  */
 export function revert(path, zxid) {
     return showRestoreDialog(`Restore ${escapeInvisible(path)}?`,
-        apiPath("revert", path), zxid);
+        apiPath("revert", path), { at: zxid, keep_acls: true });
 }
 
 /**
@@ -265,7 +293,7 @@ export function revert(path, zxid) {
  */
 export function undelete(path) {
     return showRestoreDialog(`Restore ${escapeInvisible(path)} and its descendants?`,
-        apiPath("undelete", path), false);
+        apiPath("undelete", path), { at: false, pause: PAUSE_MS });
 }
 
 /**

@@ -142,6 +142,10 @@ class Proxy:
         return not cut
 
 
+# The header of a checkStat operation in a multi, which a move sends.
+CHECK_STAT = (1010).to_bytes(4, 'big') + b'\0' + b'\xff' * 4
+
+
 class Pauser(Proxy):
     """pause_at(marker, n) delays the nth piece of a client's data that contains
     the marker, and the rest of that connection, until resume()."""

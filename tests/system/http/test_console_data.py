@@ -3,6 +3,7 @@
 completely, or reports what it has omitted."""
 
 import base64
+import contextlib
 import json
 import tempfile
 from pathlib import Path
@@ -14,6 +15,7 @@ from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
+from harness.proxy import CHECK_STAT, Pauser
 
 server: CorralServer = named_tests.UNSET
 web: Web = named_tests.UNSET
@@ -32,27 +34,6 @@ LATIN = base64.b64encode(b'M\xfcller:' + b'A' * 27 + b'=').decode()
 ACL = [{'scheme': 'digest', 'id_base64': LATIN, 'perms': 'r'},
        {'scheme': 'world', 'id': 'anyone', 'perms': 'cdrwa'}]
 LONG = 'ä"\x01' * 160000  # This value is three times as long in JSON.
-# Parses a file with the function that the page itself uses.
-PARSE = """const [file, done] = arguments;
-import("/copies.js")
-    .then((module) => module.parseExport(new Uint8Array(file)))
-    .then((copy) => done([copy, null]),
-        (error) => done([null, error.message]));
-"""
-# Calls createNodes(), and deletes a znode after the first batch as soon as the
-# znode is empty, as the servers do when a znode expires.
-CREATE = """const [nodes, victim, done] = arguments;
-Promise.all([import("/copies.js"), import("/api.js")]).then((modules) => {
-    const [{createNodes}, {api}] = modules, call = api.call.bind(api);
-
-    api.call = async (...args) => {
-        delete api.call;
-        await call(...args);
-        await call(`/node${victim}`, {method: "DELETE"}).catch(() => {});
-    };
-    return createNodes(nodes, (path) => path, document.createElement("p"));
-}).then(() => done(null), (error) => done(error.message));
-"""
 
 
 # ---- access ----------------------------------------------------------------
@@ -129,20 +110,27 @@ def test_copy_and_move_preserve_the_whole_subtree() -> None:
         equal(web('GET', '/v1/node%s-copy' % root).status, 404)
 
 
-def test_a_copy_handles_znodes_that_expire_between_batches() -> None:
-    def create(victim: str, *lines: Dict[str, Any]) -> Any:
-        return page.driver.execute_async_script(CREATE, lines, victim)
-
-    # The TTL znode is the last znode that fits into the first batch.
-    equal(create('/held/ttl', {'path': '/held'},
-                 *({'path': '/held/n%d' % n} for n in range(198)),
-                 {'path': '/held/ttl', 'kind': 'ttl', 'ttl_ms': 3600000},
-                 {'path': '/held/ttl/child'}), None)
-    equal(cli('ls', '/held/ttl'), 'child\n')
-    equal(create('/gone', {'path': '/gone', 'sequence': 5,
-                           'kind': 'container'}), None)
-    assert 'counters were not restored' in create(
-        '/gone', {'path': '/gone', 'sequence': 5})
+def test_a_move_handles_znodes_that_expire_between_batches() -> None:
+    """The proxy delays the last batch, so that the emptied source expires."""
+    lines = [{'path': '/held', 'data': '', 'sequence': 199},
+             {'path': '/held/box', 'data': '', 'sequence': 1,
+              'kind': 'container'},
+             *({'path': '/held/n%03d' % n, 'data': ''} for n in range(198)),
+             {'path': '/held/box/ttl', 'data': '', 'kind': 'ttl',
+              'ttl_ms': 3600000, 'sequence': 200},
+             *({'path': '/held/box/ttl/n%03d' % n, 'data': ''}
+               for n in range(200))]
+    cli('import', stdin='\n'.join(map(json.dumps, lines)).encode())
+    before = nodes('/held')
+    with contextlib.closing(Pauser(('127.0.0.1', server.port))) as proxy, \
+            Web('--servers', proxy.hosts) as other:
+        proxy.pause_at(CHECK_STAT + b'\0\0\0\x0d/held/box/ttl')
+        with other.open('POST', '/v1/copy/held?move&to=/kept') as move:
+            proxy.wait_for_pause()
+            cli('delete', '/held/box/ttl')
+            proxy.resume()
+            equal(json.loads(move.readlines()[-1])['deleted'], len(lines))
+    equal(nodes('/kept'), before)
 
 
 def test_ephemeral_znodes_block_a_move_and_are_skipped_by_a_copy() -> None:
@@ -154,7 +142,7 @@ def test_ephemeral_znodes_block_a_move_and_are_skipped_by_a_copy() -> None:
     events = web.events('/v1/watch?path=/live', Corral_Session=session)
     next(events)
     act('Move', '/live', '/dead')
-    page.see('Cannot move /live/me', 'dialog .error')
+    page.see('cannot move /live/me', 'dialog .error')
     page.click('dialog button', 'Cancel')
     equal(web('GET', '/v1/node/dead').status, 404)
     act('Copy', '/live', '/dead')
@@ -267,49 +255,53 @@ TAKEN = (FILE.encode(), FILE.replace('\n', '\r\n').encode() + b'\r\n',
          b'\n'.join(FILE.encode().split(b'\n')[1:3]),
          FILE.replace('null', 'null,"stat":{"a\\\\":":\\":"}', 1).encode())
 REFUSED = (
-    *((FILE.encode(coding), 'Save it as UTF-8')
-      for coding in ('latin-1', 'utf-16', 'utf-16-be', 'utf-16-le')),
-    (FILE[:-12].encode(), 'last line is missing'),
-    (FILE.replace(':2}', ':3}').encode(), 'Line 4: expected 3 znodes'),
-    ((FILE + FILE).encode(), 'Line 5: unexpected content'),
+    (FILE.encode('latin-1'), 'line 2: invalid UTF-8'),
+    *((FILE.encode(coding), 'iconv -f UTF-16')
+      for coding in ('utf-16', 'utf-16-be', 'utf-16-le')),
+    (FILE[:-12].encode(), 'the final line is missing'),
+    (FILE.replace(':2}', ':3}').encode(), 'line 4: 3 znodes expected'),
+    ((FILE + FILE).encode(), 'line 5: unexpected data'),
     (FILE.replace('"path":"/a/b"', '"path_base64":"/w=="').encode(),
-     'Line 3: cannot import a path that is not valid UTF-8'),
+     'line 3: "path" is not a valid znode path'),
     (FILE.replace('"data":"é"', '"dat":"é"').encode(),
-     'Line 2: missing “data”'),
+     'line 2: unknown key "dat"'),
     (FILE.replace('null', 'null,"alc":[]').encode(),
-     'Line 3: unknown field “alc”'),
+     'line 3: unknown key "alc"'),
     (FILE.replace('null', 'null,"acl":[{"scheme":"ip","id":"::1","perm":"r"}]'
-                  ).encode(), 'Line 3: unknown field “perm”'),
+                  ).encode(), 'line 3: unknown key "perm"'),
     (FILE.replace('null', 'null,"acl":[{"scheme":"ip","id":"::1"}]').encode(),
-     'Line 3: each “acl” entry must have'),
-    (FILE.replace('null', 'null,"acl":null').encode(), 'Line 3: “acl” must'),
+     'line 3: missing required key "perms"'),
+    (FILE.replace('null', 'null,"acl":null').encode(), 'line 3: invalid ACL'),
     (FILE.replace('null', '"x","data" : "\\\\\\":"').encode(),
-     'Line 3: duplicate field name'),
-    (FILE.replace('null', 'null,"sequence":"1"').encode(), 'Line 3: “sequ'),
+     'line 3: duplicate key'),
+    (FILE.replace('null', 'null,"sequence":"1"').encode(), 'line 3: "sequ'),
     (FILE.replace('"/a"}', '"/a","no":1}', 1).encode(),
-     'Line 1: unknown field “no”'),
-    (FILE.replace(':1', ':2', 1).encode(), 'Line 1: unsupported export'),
+     'line 1: unknown key "no"'),
+    (FILE.replace(':1', ':2', 1).encode(), 'line 1: unsupported export'),
     (FILE.replace('/a/b', '/ab').encode(),
-     'Line 3: the path is outside the exported subtree /a'),
-    (FILE.replace('/a/b', '/a//b').encode(), 'Line 3: invalid path /a//b'),
-    (FILE.replace('/a/b', '/a/').encode(), 'Line 3: invalid path /a/'),
+     'line 3: this path is outside the exported subtree'),
+    (FILE.replace('/a/b', '/a//b').encode(), 'line 3: "path" is not a valid'),
+    (FILE.replace('/a/b', '/a/').encode(), 'line 3: "path" is not a valid'),
     (FILE.replace('"nodes":2', '"error":"NO_AUTH","message":"why"').encode(),
-     'Line 4: the file is incomplete because the export failed: why'),
-    (b'{"path":', 'Line 1: invalid JSON'),
+     'line 4: the file is incomplete'),
+    (b'{"path":', 'line 1: malformed JSON'),
     (b'', 'contains no znodes'),
 )
 
 
 def test_import_accepts_common_encodings_and_rejects_bad_files() -> None:
+    """Sends the same request as the Import dialog."""
+    equal(web('POST', '/v1/node/files').status, 201)
     for file in TAKEN:
-        copy, error = page.driver.execute_async_script(PARSE, list(file))
-        equal((file, error), (file, None))
-        equal((copy['root'], [(node['path'], node['data'])
-                              for node in copy['nodes']]),
-              ('/a', [('/a', 'é'), ('/a/b', None)]))
+        last = web('POST', '/v1/import?under=/files', file).lines()[-1]
+        equal((file, last.get('message')), (file, None))
+        equal([(node['path'], node['data']) for node in nodes('/files/a')],
+              [('', 'é'), ('/b', None)])
+        web('DELETE', '/v1/tree/files/a')
     for file, why in REFUSED:
-        _, error = page.driver.execute_async_script(PARSE, list(file))
-        assert error is not None and why in error, (file, why, error)
+        last = web('POST', '/v1/import?under=/files', file).lines()[-1]
+        assert why in last['message'], (file, why, last)
+    equal(cli('ls', '/files'), '')
 
 
 def test_an_import_restores_the_whole_subtree() -> None:

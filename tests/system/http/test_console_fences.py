@@ -89,11 +89,11 @@ def test_moves_and_imports_keep_znodes_private() -> None:
     root('create', '/taken')
     page.log_in(SHOP)
     act('Move', '/shop', '/moved')
-    page.see('Nothing was moved.*superuser', 'dialog .error')
+    page.see('superuser.*no znodes were moved', 'dialog .error')
     page.click('dialog button', 'Cancel')
     root('get', '/moved', status=3)
     act('Copy', '/shop/cart', '/public')
-    page.see('Nothing was copied.*superuser', 'dialog .error')
+    page.see('superuser.*no znodes were copied', 'dialog .error')
     page.click('dialog button', 'Cancel')
     root('create', '/public', 'apples')
     for source, target in ('/public', '/shop/in'), ('/shop/in', '/shop/copy'):
@@ -162,7 +162,7 @@ def test_a_tenant_can_import_only_within_the_exported_subtree_acl() -> None:
     for fence, path in ('/other', '/other/new'), ('/', '/new'):
         import_lines({'fence': fence, 'acl': 'read'},
                      {'path': path, 'data': ''})
-        page.see('No znodes were created', 'dialog .error')
+        page.see('subtree ACL.*no znodes were imported', 'dialog .error')
         page.click('dialog button', 'Cancel')
     import_lines({'fence': '/other'}, {'path': '/other/new', 'data': ''})
     page.see('exporting user could not read', 'dialog .error')
@@ -171,7 +171,7 @@ def test_a_tenant_can_import_only_within_the_exported_subtree_acl() -> None:
     root('subtree-acl', 'set', '/', 'open')
     import_lines({'fence': '/', 'acl': 'open'}, {'fence': '/', 'acl': 'read'},
                  {'path': '/new', 'data': ''})
-    page.see('No znodes were created', 'dialog .error')
+    page.see('subtree ACL.*no znodes were imported', 'dialog .error')
     page.click('dialog button', 'Cancel')
     root('subtree-acl', 'remove', '/')
     import_lines({'fence': '/shop', 'acl': 'read'},

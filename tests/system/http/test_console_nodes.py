@@ -75,8 +75,7 @@ def test_children_can_be_sorted_filtered_and_selected() -> None:
     page.until(lambda: 'n10' not in names() and 'n12' not in names(),
                'their end')
     equal(web('GET', '/v1/node/list').json['stat']['children'], 13)
-    page.click('.deleted button', 'Undo')
-    page.see('^n1[02]$', '.node h1')
+    page.see('Deleted 2 znodes under /list', '.deleted')
     page.click('.deleted button', 'Undo')
     page.until(lambda: web('GET', '/v1/node/list').json['stat']['children']
                == 15, 'all again')

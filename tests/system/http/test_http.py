@@ -490,6 +490,13 @@ def test_a_401_challenge_lets_clients_send_their_password() -> None:
         with opener.open(api.url + '/v1/whoami', timeout=30) as answer:
             assert {'scheme': 'sasl', 'id': 'bob'} in json.loads(
                 answer.read())['ids']
+        # The importer's own session also logs in with SASL.
+        with opener.open(api.url + '/v1/import', b'{"path":"/own","data":"",'
+                         b'"acl":"creator"}', timeout=30) as answer:
+            equal(json.loads(answer.readlines()[-1])['created'], 1)
+        with opener.open(api.url + '/v1/acl/own', timeout=30) as answer:
+            equal(json.load(answer)['acl'],
+                  [{'scheme': 'sasl', 'id': 'bob', 'perms': 'cdrwa'}])
         # A browser must not show its own prompt in addition to the console's
         # form.
         page = api('GET', '/v1/whoami', Corral_Token='')

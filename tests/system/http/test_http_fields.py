@@ -82,9 +82,9 @@ CALLS = {
     ('POST', 'import'): Row('', {
         'to': '/i', 'under': '/n', 'skip-existing': '', 'overwrite': '',
         'no-acl': '', 'no-subtree-acls': '', 'keep-numbers': '',
-        'renumber': ''}, (b'text',)),
+        'renumber': ''}, (b'{"corral_export":1,"root":"/e"}\n{"nodes":0}',)),
     # The body is optional. test_http_import.py sends invalid ones.
-    ('POST', 'copy'): Row('/n', {'to': '/i', 'move': ''}, (b'{}',), ('to',)),
+    ('POST', 'copy'): Row('/mv', {'to': '/i', 'move': ''}, (b'{}',), ('to',)),
     ('GET', 'acl'): Row('/n', AT),
     ('PUT', 'acl'): Row('/n', dict(VERSION, keep_access=''), ([EVERYBODY],)),
     ('GET', 'quota'): Row('/q', {'covering': ''}),
@@ -247,7 +247,7 @@ class World:
 
     def __init__(self) -> None:
         self.zxid = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
-        for path in ('/n', '/m', '/d', '/t', '/q', '/gone'):
+        for path in ('/n', '/m', '/d', '/t', '/q', '/gone', '/mv'):
             web('POST', '/v1/node' + path, b'keep me')
         web('PUT', '/v1/quota/q', '{"count":9}')
         self.session = web('POST', '/v1/session?raw',
@@ -378,6 +378,8 @@ def test_the_valid_form_of_each_call_succeeds() -> None:
         for i, one in enumerate(alone or [url]):
             if (method, name) == ('POST', 'node'):
                 one = one.replace('/p?', '/p%d?' % i)
+            if (method, name) == ('POST', 'copy'):
+                one = one.replace('to=/i', 'to=/i%d' % i)
             if (method, name) == ('POST', 'lock'):
                 one = one.replace('/l?', '/other?')
             # A plan can be applied only once.

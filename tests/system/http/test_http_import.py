@@ -131,6 +131,22 @@ def test_refused_copies_name_the_cause_and_change_nothing() -> None:
         equal(api('GET', '/v1/export/?stat').body, before)
 
 
+def test_the_children_of_an_exported_root_inherit_its_subtree_acl() -> None:
+    start = b'{"corral_export":1,"root":"/"}\n{"fence":"/","acl":"read"}\n'
+    with built_in() as (server, api):
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        root('create', '-p', '/in/old')
+        last = post(api, 'import?under=/in', start + tree('/old/x', 0) +
+                    b'\n{"nodes":1}', **basic(SUPER))
+        assert 'not the znode itself: /old;' in last['message'], last
+        last = post(api, 'import?under=/in', start + b'\n'.join(
+            (tree('/', 0), tree('/b', 1), tree('/a', 0), b'{"nodes":4}')),
+            **basic(SUPER))
+        equal((last['created'], len(last['warnings'])), (3, 1))
+        equal([fence['path'] for fence in root.json('subtree-acl', 'list')],
+              ['/in/a', '/in/b'])
+
+
 def test_the_importer_has_the_identity_of_the_caller() -> None:
     with built_in() as (server, api):
         root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)

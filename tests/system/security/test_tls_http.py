@@ -78,6 +78,28 @@ def test_subtree_acl_with_a_misspelled_subject_is_rejected() -> None:
             assert status == 204 or 'x509:CN=NAME' in text, text
 
 
+def test_an_import_has_the_certificate_of_the_caller() -> None:
+    certs = certificates()
+    line = ('{"path":"/own%s","data":"","acl":[{"scheme":"x509",'
+            '"id":"CN=alice","perms":"cdrwa"}]}')
+    with CorralServer(certs.config + ADMIN) as server:
+        for user, rest, outcome in (('alice', '', '"done":true'),
+                                    ('bob', '/a', '"NO_AUTH"'),
+                                    ('alice', '/a', '"done":true')):
+            _, text = request(server.http_port(), '/v1/import',
+                              certs.context(certs.client(user)), 'POST',
+                              body=line % rest,
+                              headers={'Corral-Token': token(server, certs)})
+            assert outcome in text, (user, text)
+
+
+def token(server: CorralServer, certs: Certificates) -> str:
+    """Returns the CSRF token, with which a failed stream ends normally."""
+    context = certs.context(certs.client('alice'))
+    return str(json.loads(request(server.http_port(), '/v1', context)[1])
+               ['token'])
+
+
 def host_statuses(port: int, *hosts: str) -> List[int]:
     return [request(port, '/v1', headers={'Host': '%s:%d' % (host, port)})[0]
             for host in hosts]
