@@ -130,10 +130,11 @@ struct corral_plan_options {
     bool (*cancelled)(void *arg);
     /* The depth of a REVERT or UNDELETE, as in a CORRAL_HISTORY_STATE query. */
     int depth;
+    int unused;
     /* If not 0, existing znodes keep their current ACLs. */
     int keep_acls;
     /* If not 0, replaces the 5 seconds of CORRAL_PLAN_UNDELETE. */
-    int64_t pause_ms;
+    int pause_ms;
 };
 
 enum corral_action {

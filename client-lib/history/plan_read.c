@@ -713,9 +713,9 @@ static int check_options(const struct corral_plan_options *options)
         return reason_bad_arguments(
             "a revert requires a point in time in the past");
     }
-    return options->base < 0 || options->pause_ms < 0
-               ? reason_bad_arguments(
-                     "`base` and `pause_ms` must not be negative")
+    return options->base < 0 || options->pause_ms < 0 || options->unused != 0
+               ? reason_bad_arguments("`base` and `pause_ms` must not be "
+                                      "negative, and `unused` must be 0")
                : CORRAL_OK;
 }
 

@@ -197,10 +197,12 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
         .depth = depth,
         .keep_acls = http_query(call->request, "keep_acls") != NULL};
     struct moment base = {CORRAL_AT_ZXID, 0};
+    int64_t pause_ms = 0;
 
-    if (!call_parse_number(call, "pause", 1, PAUSE_MAX_MS, &options.pause_ms)) {
+    if (!call_parse_number(call, "pause", 1, PAUSE_MAX_MS, &pause_ms)) {
         return;
     }
+    options.pause_ms = (int)pause_ms;
     if (is_apply_request(call)) {
         if (!parse_required_zxid(
                 call, "base",

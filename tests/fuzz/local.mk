@@ -51,8 +51,6 @@ fuzz_parsers_sources = \
 	tests/support/apache_samples.c tests/support/apache_samples.h \
 	tests/support/disk_samples.c tests/support/disk_samples.h
 fuzz_parsers_libs = \
-	tools/corral-config_file.$(OBJEXT) \
-	tools/corral-security_options.$(OBJEXT) \
 	tools/corral/backup/corral-backup_file.$(OBJEXT) \
 	tools/corral/corral-args.$(OBJEXT) \
 	tools/corral/corral-names.$(OBJEXT) \

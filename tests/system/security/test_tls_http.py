@@ -83,21 +83,16 @@ def test_an_import_has_the_certificate_of_the_caller() -> None:
     line = ('{"path":"/own%s","data":"","acl":[{"scheme":"x509",'
             '"id":"CN=alice","perms":"cdrwa"}]}')
     with CorralServer(certs.config + ADMIN) as server:
-        for user, rest, outcome in (('alice', '', '"done":true'),
+        port = server.http_port()
+        for user, rest, outcome in (('admin', '', '"done":true'),
                                     ('bob', '/a', '"NO_AUTH"'),
                                     ('alice', '/a', '"done":true')):
-            _, text = request(server.http_port(), '/v1/import',
-                              certs.context(certs.client(user)), 'POST',
-                              body=line % rest,
-                              headers={'Corral-Token': token(server, certs)})
+            context = certs.context(certs.client(user))
+            # With the token, a stream that fails still ends normally.
+            token = json.loads(request(port, '/v1', context)[1])['token']
+            _, text = request(port, '/v1/import', context, 'POST',
+                              body=line % rest, headers={'Corral-Token': token})
             assert outcome in text, (user, text)
-
-
-def token(server: CorralServer, certs: Certificates) -> str:
-    """Returns the CSRF token, with which a failed stream ends normally."""
-    context = certs.context(certs.client('alice'))
-    return str(json.loads(request(server.http_port(), '/v1', context)[1])
-               ['token'])
 
 
 def host_statuses(port: int, *hosts: str) -> List[int]:
