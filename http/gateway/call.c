@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "admin/import/input.h"
+#include "admin/recipe.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/reason.h"
@@ -10,7 +11,7 @@
 
 void call_free(struct call *call)
 {
-    corral_result_free(call->lock_queue);
+    recipe_report_free(call->recipe);
     if (call->free_state != NULL) {
         call->free_state(call);
     }

@@ -94,6 +94,8 @@ static const struct route {
     {"lock", HTTP_GET, PATH, api_lock_get, "addresses"},
     {"lock", HTTP_POST, REQUIRED_PATH, api_lock_post, "wait data"},
     {"lock", HTTP_DELETE, REQUIRED_PATH, api_lock_delete, ""},
+    {"recipe", HTTP_GET, PATH, api_recipe_get, "addresses"},
+    {"requeue", HTTP_POST, REQUIRED_PATH, api_requeue_post, "item"},
     {"sessions", HTTP_GET, 0, api_sessions_get, ""},
     {"sessions", HTTP_DELETE, REQUIRED_PATH, api_sessions_delete, ""},
     {"session", HTTP_GET, 0, api_session_get, "raw"},
@@ -482,16 +484,16 @@ static void begin_gateway_shutdown(void *arg)
     event_free(gateway->sweep);
     gateway->closing = true;
     gateway->stopping = true;
+    /* Count one extra session while canceling calls and ending sessions.
+     * Otherwise, freeing the last session would post the semaphore that
+     * gateway_stop() waits on, and the code below would post it again. */
+    gateway->sessions_count++;
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         status_poll_cancel(&gateway->ensembles[i].status_polls[0]);
         status_poll_cancel(&gateway->ensembles[i].status_polls[1]);
     }
     api_reports_cancel_all(gateway);
     transfers_abandon_all(gateway);
-    /* Count one extra session while ending them all. Otherwise, freeing the
-     * last session would post the semaphore that gateway_stop() waits on, and
-     * the code below would post it again. */
-    gateway->sessions_count++;
     api_session_end_all(gateway);
     gateway->sessions_count--;
     if (gateway->sessions_count == 0) {
