@@ -89,23 +89,23 @@ static const char *keep_text(struct import_transaction *txn, char *text)
     return (const char *)copy.ptr;
 }
 
-void import_add_to_transaction(struct import *import, struct export_line *given)
+void import_add_to_transaction(struct import *import, struct export_line *line)
 {
     struct import_transaction *txn = import->transaction;
-    struct export_line *line = &txn->lines[txn->lines_count++];
+    struct export_line *kept = &txn->lines[txn->lines_count++];
     struct import_parent *parent =
-        import_parents_find(&import->parents, given->path);
+        import_parents_find(&import->parents, line->path);
     struct restore_znode znode = {
-        .path = keep_text(txn, import_destination_path(import, given->path)),
+        .path = keep_text(txn, import_destination_path(import, line->path)),
         .flags = ZK_ZNODE_CREATE,
-        .data = given->data,
-        .len = given->len,
-        .create = import_create_options(import, given)};
+        .data = line->data,
+        .len = line->len,
+        .create = import_create_options(import, line)};
 
-    *line = *given;
-    znode.create.acl = line->acl.count == 0 || import->options.no_acl
+    *kept = *line;
+    znode.create.acl = kept->acl.count == 0 || import->options.no_acl
                            ? &corral_acl_open
-                           : &line->acl;
+                           : &kept->acl;
     if (parent != NULL) {
         /* Each child that follows increments the counter. */
         int64_t early = import_final_counter(import, parent) - parent->children;

@@ -40,7 +40,7 @@ export function isForbidden(error) {
     return error instanceof ApiError && error.name === "NO_AUTH";
 }
 
-/** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal, login?: Login | null, timeout?: number}} Options */
+/** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal, login?: Login | null, timeout?: number, keepsMessage?: boolean}} Options */
 
 const LOGIN = "corral-login";
 // How long a request may receive nothing before it fails. A write needs time
@@ -154,7 +154,8 @@ class Api {
             await this.loadInfo();
             return this.call(call, options, true);
         }
-        if (refusal.name === "QUOTA_EXCEEDED" && refusal.quota === null) {
+        if (refusal.name === "QUOTA_EXCEEDED" && refusal.quota === null &&
+            !options.keepsMessage) {
             refusal.message = await this.explainQuotaError() ?? refusal.message;
         }
         throw refusal;

@@ -142,7 +142,8 @@ export async function transfer(call, options, status) {
     let progress = null;
 
     try {
-        for await (const line of api.streamJson(call, { ...options, method: "POST" })) {
+        for await (const line of api.streamJson(call,
+            { ...options, method: "POST", keepsMessage: true })) {
             if (line.done) {
                 showMessages(line);
                 return line;

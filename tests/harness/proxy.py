@@ -149,8 +149,8 @@ CHECK_STAT = (1010).to_bytes(4, 'big') + b'\0' + b'\xff' * 4
 
 
 class Pauser(Proxy):
-    """pause_at(marker, n) delays the nth piece of a client's data that contains
-    the marker, and the rest of that connection, until resume()."""
+    """pause_at(marker, n) delays the nth piece of a client's data that
+    contains the marker, and the rest of that connection, until resume()."""
 
     def __init__(self, target: Tuple[str, int]) -> None:
         self.marker, self.pieces = b'', 0

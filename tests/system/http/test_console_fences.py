@@ -143,7 +143,8 @@ def test_failed_and_unprivileged_imports_set_no_subtree_acls() -> None:
     page.log_in(SUPER)
     import_lines({'fence': '/new', 'acl': 'read'},
                  {'path': '/new', 'data': 'more than the quota'})
-    page.see('(?i)quota', 'dialog .error')
+    page.see('(?i)quota.*: /shop/new; no znodes were imported',
+             'dialog .error')
     page.click('dialog button', 'Cancel')
     equal(fenced_paths(), ['/other'])
     log_out()

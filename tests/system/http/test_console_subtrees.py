@@ -37,7 +37,7 @@ def open_to_all(perms: str) -> List[Dict[str, str]]:
 
 
 def fill(cli: Cli, path: str, children: int, **fields: Any) -> str:
-    """Creates a parent with the fields and children, and returns its export."""
+    """Creates a parent with fields and children, and returns its export."""
     lines = [dict(fields, path=path, data='top')] + [
         {'path': '%s/n%04d' % (path, i), 'data': 'x'} for i in range(children)]
     cli('import', stdin='\n'.join(map(json.dumps, lines)).encode())
@@ -65,7 +65,7 @@ def import_file(parent: str, text: str) -> None:
         page.find('dialog input[type=file]').send_keys(file.name)
         page.click('dialog button.primary')
         page.until(lambda: page.driver.execute_script(
-            'return document.querySelector("dialog.busy") === null'), 'the end')
+            'return document.querySelector("dialog.busy") === null'), 'an end')
 
 
 def delete(path: str) -> None:
@@ -131,8 +131,8 @@ def test_a_failed_move_reports_what_was_copied_and_deleted() -> None:
     root('setacl', '/stuck', 'world:anyone:cdrw')
     root('setacl', '/stuck/n0000', 'world:anyone:r')
     act('Move', '/stuck', '/free')
-    see_error(': /stuck/n0000/last; all 503 znodes were copied to /free, and 0 '
-              'of them were deleted from /stuck')
+    see_error(': /stuck/n0000/last; all 503 znodes were copied to /free, and '
+              '0 of them were deleted from /stuck')
 
 
 def test_an_interrupted_move_reports_its_progress_and_stops() -> None:

@@ -23,7 +23,7 @@ READ_ONLY = [{'scheme': 'world', 'id': 'anyone', 'perms': 'r'}]
 
 
 def tree(root: str, children: int, **fields: Any) -> bytes:
-    """Returns a file with a parent, whose line has the fields, and children."""
+    """Returns a file with a parent, which has the fields, and children."""
     file: bytes = CASES.file_of(
         [dict(fields, path=root, data='top')] +
         [{'path': '%s/n%05d' % (root, i), 'data': 'x'}
@@ -118,10 +118,10 @@ def test_refused_copies_name_the_cause_and_change_nothing() -> None:
                  '/a/zz'),
                 *(('/a?to=/b', '{"children":%s}' % names, 'BAD_ARGUMENTS',
                    '"children" must be')
-                  for names in ('[]', '[".."]', '["x/y"]', '[""]', '[1]', '1')),
+                  for names in '[] [".."] ["x/y"] [""] [1] 1'.split()),
                 ('/a', '', 'BAD_ARGUMENTS', 'missing required parameter')):
-            last = post(api, 'copy%s%smove' % (url, '&' if '?' in url else '?'),
-                        body)
+            flag = '&move' if '?' in url else '?move'
+            last = post(api, 'copy' + url + flag, body)
             assert last['error'] == error and text in last['message'], last
         equal(post(api, 'import?skip-existing&overwrite')['error'],
               'BAD_ARGUMENTS')
@@ -154,6 +154,7 @@ def test_the_importer_has_the_identity_of_the_caller() -> None:
         session = api('POST', '/v1/session?raw', **basic(SHOP)).text
         root('create', '/by-address', '', 'ip:127.0.0.2:cdrwa')
         root('create', '/by-password', '', SHOP_ACL)
+        headers: Any
         for i, (parent, allowed, headers) in enumerate((
                 ('/by-address', other, {}), ('/by-password', api, basic(SHOP)),
                 ('/by-password', api, {'Corral_Session': session}))):
@@ -203,6 +204,7 @@ def test_a_move_keeps_a_changed_source_and_stops_at_a_shutdown() -> None:
             Pauser(('127.0.0.1', server.port))) as proxy, \
             Web('--servers', proxy.hosts) as web:
         cli = Cli(server.hosts)
+        token = web('GET', '/v1').json['token']
         for root, children, change, outcome in (
                 ('/a', 3, ('set', '/a/n00001', 'new'), 'no znodes were moved'),
                 ('/b', 450, ('setacl', '/b/n00001', 'world:anyone:r'),
@@ -211,7 +213,7 @@ def test_a_move_keeps_a_changed_source_and_stops_at_a_shutdown() -> None:
             cli('import', stdin=tree(root, children))
             proxy.pause_at(root.encode() + b'2/n00002')
             with web.open('POST', '/v1/copy%s?move&to=%s2' % (root, root),
-                          Corral_Token=web('GET', '/v1').json['token']) as move:
+                          Corral_Token=token) as move:
                 proxy.wait_for_pause()
                 cli(*change)
                 proxy.resume()

@@ -85,13 +85,14 @@ def test_an_import_has_the_certificate_of_the_caller() -> None:
     with CorralServer(certs.config + ADMIN) as server:
         port = server.http_port()
         for user, rest, outcome in (('admin', '', '"done":true'),
-                                    ('bob', '/a', '"NO_AUTH"'),
+                                    ('alice', '2', '"NO_AUTH"'),
                                     ('alice', '/a', '"done":true')):
             context = certs.context(certs.client(user))
             # With the token, a stream that fails still ends normally.
             token = json.loads(request(port, '/v1', context)[1])['token']
             _, text = request(port, '/v1/import', context, 'POST',
-                              body=line % rest, headers={'Corral-Token': token})
+                              body=line % rest,
+                              headers={'Corral-Token': token})
             assert outcome in text, (user, text)
 
 
