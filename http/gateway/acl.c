@@ -1,11 +1,11 @@
 /* Implements /v1/acl, and hashes the passwords in the ACLs of requests. */
 #include <string.h>
 
+#include "admin/import/input.h"
 #include "admin/password.h"
 #include "base/mem.h"
 #include "client-lib/session/server_kind.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/input.h"
 #include "proto/address.h"
 
 static void on_get_acl_reply(void *arg, const struct corral_result *result)
@@ -237,7 +237,7 @@ static bool has_long_secret(const struct corral_acl_list *acl)
 
 static void set_acl(struct call *call, int32_t version)
 {
-    cJSON *body = input_parse_body(call);
+    cJSON *body = call_parse_body(call);
     struct corral_acl_list acl;
     struct buf why = {0};
     struct acl_call *job;

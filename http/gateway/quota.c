@@ -2,12 +2,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "admin/import/input.h"
 #include "admin/quota.h"
 #include "base/mem.h"
 #include "client-lib/caller.h"
 #include "client-lib/reason.h"
 #include "http/gateway/gateway_internal.h"
-#include "http/gateway/input.h"
 
 struct quota_read {
     struct call *call;
@@ -150,7 +150,7 @@ static bool validate_quota_body(const struct call *call, cJSON *json,
 
 void api_quota_set(struct call *call)
 {
-    cJSON *json = check_quota_path(call) ? input_parse_body(call) : NULL;
+    cJSON *json = check_quota_path(call) ? call_parse_body(call) : NULL;
     struct buf why = {0};
 
     if (json == NULL) {

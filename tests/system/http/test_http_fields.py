@@ -60,6 +60,7 @@ UNKNOWN = 'of an earlier answer'  # test_http_history.py sends a real cursor.
 AT = {'at': 'now'}
 ZXID = 'PAST'  # World.call() substitutes the zxid that created /past.
 PLAN = {'at': ZXID, 'nodata': ''}
+REVERT = dict(PLAN, recursive='', keep_acls='')
 UNDO = {'zxid': ZXID, 'nodata': ''}
 CALLS = {
     ('GET', ''): Row(''),
@@ -78,6 +79,12 @@ CALLS = {
     ('GET', 'du'): Row('/n', CONDITIONS),
     ('GET', 'usage'): Row('/n', {'sort': 'data', 'limit': '5'}),
     ('GET', 'export'): Row('/n', dict(AT, stat='', force='', fenced='')),
+    ('POST', 'import'): Row('', {
+        'to': '/i', 'under': '/n', 'skip-existing': '', 'overwrite': '',
+        'no-acl': '', 'no-subtree-acls': '', 'keep-numbers': '',
+        'renumber': ''}, (b'{"corral_export":1,"root":"/e"}\n{"nodes":0}',)),
+    # The body is optional. test_http_import.py sends invalid ones.
+    ('POST', 'copy'): Row('/mv', {'to': '/i', 'move': ''}, (b'{}',), ('to',)),
     ('GET', 'acl'): Row('/n', AT),
     ('PUT', 'acl'): Row('/n', dict(VERSION, keep_access=''), ([EVERYBODY],)),
     ('GET', 'quota'): Row('/q', {'covering': ''}),
@@ -97,10 +104,10 @@ CALLS = {
                          needs=('at',)),
     ('GET', 'undo'): Row('/', UNDO, needs=('zxid',)),
     ('POST', 'undo'): Row('/', dict(UNDO, base=ZXID), needs=('zxid', 'base')),
-    ('GET', 'revert'): Row('/past', dict(PLAN, recursive=''), needs=('at',)),
-    ('POST', 'revert'): Row('/past', dict(PLAN, recursive='', base=ZXID),
+    ('GET', 'revert'): Row('/past', REVERT, needs=('at',)),
+    ('POST', 'revert'): Row('/past', dict(REVERT, base=ZXID),
                             needs=('at', 'base')),
-    ('GET', 'undelete'): Row('/past', PLAN, needs=('at',)),
+    ('GET', 'undelete'): Row('/past', dict(PLAN, pause='5'), needs=('at',)),
     ('POST', 'undelete'): Row('/past', dict(PLAN, base=ZXID),
                               needs=('at', 'base')),
     ('POST', 'forget'): Row('/f', {'recursive': ''}),
@@ -127,9 +134,9 @@ CALLS = {
 OPTIONAL = {'version', 'sequential', 'acl', 'count', 'bytes', 'hard_count',
             'hard_bytes', 'path', 'tree', 'used_count', 'used_bytes'}
 OPTIONAL_DATA = ('create',)
-# These keys occur only in exports, which no call accepts as input.
+# test_http_import.py covers these keys of exports and of POST /v1/copy.
 EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat', 'fence',
-            'trial'}
+            'trial', 'children'}
 # These sets classify the query parameters.
 ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree', 'user'}
 # An unset shell variable must not select everything.
@@ -139,20 +146,20 @@ SEVERAL = {'path', 'tree'}
 
 
 def source(name: str) -> str:
-    with open(os.path.join(SOURCE, 'http/gateway', name),
-              encoding='utf-8') as file:
+    with open(os.path.join(SOURCE, name), encoding='utf-8') as file:
         return file.read()
 
 
 def test_every_route_and_field_has_a_test_row() -> None:
     rows = re.findall(
         r'\{"(\w*)", HTTP_(\w+),[\w\s|]+,\s*\w+,\s*"([^"]*)"\}',
-        re.sub(r' "\s+"', ' ', source('gateway.c')))
+        re.sub(r' "\s+"', ' ', source('http/gateway/gateway.c')))
     assert len(rows) >= 26, rows
     equal({(method, name): set(parameters.split())
            for name, method, parameters in rows},
           {call: set(row.parameters) for call, row in CALLS.items()})
-    keys = set(re.findall(r'\{"(\w+)", TYPE_', source('input.c')))
+    keys = set(re.findall(r'\{"(\w+)", TYPE_',
+                          source('admin/import/input.c')))
     equal(keys - EXPORTED,
           set(all_keys([row.bodies for row in CALLS.values()])))
 
@@ -243,7 +250,7 @@ class World:
 
     def __init__(self) -> None:
         self.zxid = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
-        for path in ('/n', '/m', '/d', '/t', '/q', '/gone'):
+        for path in ('/n', '/m', '/d', '/t', '/q', '/gone', '/mv'):
             web('POST', '/v1/node' + path, b'keep me')
         for path in ('entries', 'failed/taken',
                      'failed/entries/entry-100-0000000000'):
@@ -377,6 +384,8 @@ def test_the_valid_form_of_each_call_succeeds() -> None:
         for i, one in enumerate(alone or [url]):
             if (method, name) == ('POST', 'node'):
                 one = one.replace('/p?', '/p%d?' % i)
+            if (method, name) == ('POST', 'copy'):
+                one = one.replace('to=/i', 'to=/i%d' % i)
             if (method, name) == ('POST', 'lock'):
                 one = one.replace('/l?', '/other?')
             # A plan can be applied only once.

@@ -78,6 +78,24 @@ def test_subtree_acl_with_a_misspelled_subject_is_rejected() -> None:
             assert status == 204 or 'x509:CN=NAME' in text, text
 
 
+def test_an_import_has_the_certificate_of_the_caller() -> None:
+    certs = certificates()
+    line = ('{"path":"/own%s","data":"","acl":[{"scheme":"x509",'
+            '"id":"CN=alice","perms":"cdrwa"}]}')
+    with CorralServer(certs.config + ADMIN) as server:
+        port = server.http_port()
+        for user, rest, outcome in (('admin', '', '"done":true'),
+                                    ('alice', '2', '"NO_AUTH"'),
+                                    ('alice', '/a', '"done":true')):
+            context = certs.context(certs.client(user))
+            # With the token, a stream that fails still ends normally.
+            token = json.loads(request(port, '/v1', context)[1])['token']
+            _, text = request(port, '/v1/import', context, 'POST',
+                              body=line % rest,
+                              headers={'Corral-Token': token})
+            assert outcome in text, (user, text)
+
+
 def host_statuses(port: int, *hosts: str) -> List[int]:
     return [request(port, '/v1', headers={'Host': '%s:%d' % (host, port)})[0]
             for host in hosts]
