@@ -129,7 +129,7 @@ int corral_create_sized(struct corral *client, const char *path,
     struct completion asked = {.done = done, .arg = arg};
     struct client_request request;
     struct full_path whole;
-    struct acl_copy acl;
+    struct acl_copy acl = {0};
     int code = given == NULL ? CORRAL_OK
                              : sized_copy(&full, sizeof(full), given, size);
 
