@@ -8,6 +8,7 @@
 
 #include "admin/recipe_znodes.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/text.h"
 #include "client-lib/recipes/common/common.h"
 #include "client-lib/recipes/lock/claim_queue.h"
@@ -72,20 +73,6 @@ static bool is_child(const char *parent, const char *path)
     return recipe_basename(path) == path + len + (len > 1);
 }
 
-static bool is_lease(const struct recipe_znodes *znodes,
-                     const struct corral_result *node)
-{
-    const char *name = recipe_basename(node->path);
-
-    if (lock_queue_is_bare_id(name)) {
-        /* A persistent znode with such a name can be another lock's path. */
-        return recipe_znodes_ids_are_leases(znodes) &&
-               is_child(znodes->path, node->path) &&
-               (node->stat == NULL || node->stat->ephemeral_owner != 0);
-    }
-    return lock_queue_parse_name(name).role == LOCK_ROLE_LEASE;
-}
-
 static bool is_in_wait_queue(const struct corral_result *node)
 {
     enum lock_role role =
@@ -98,7 +85,7 @@ static void add_semaphore(struct recipe_report *report,
                           const struct corral_result *line)
 {
     const struct recipe_znodes *znodes = report->znodes;
-    int64_t limit = recipe_znodes_limit(znodes);
+    const struct corral_result *limit = recipe_znodes_get(znodes, READ_LIMIT);
     bool found = !znodes->has_ready &&
                  recipe_znodes_get(znodes, READ_SEMAPHORE_QUEUE) != NULL;
     size_t holders = 0, waiters = 0;
@@ -106,17 +93,16 @@ static void add_semaphore(struct recipe_report *report,
 
     for (size_t i = 0; i < count_parts(line); i++) {
         const struct corral_result *node = &line->parts[i];
-        bool lease = is_lease(znodes, node);
+        bool lease = !is_in_wait_queue(node);
 
-        /* The leases come first. Without a lease, PATH/locks can be an
-         * unrelated lock. A lease that is not held yet belongs to the first
-         * waiter, which is also in the wait queue. */
+        /* A lease that is not held yet belongs to the first waiter, which is
+         * also in the wait queue. */
         found |= lease;
         if (lease && node->number != 0) {
             add_participant(report, node, PARTICIPANT_HOLDING);
             holders++;
-        } else if (found && is_in_wait_queue(node) &&
-                   !is_child(znodes->path, node->path)) {
+        } else if (!lease && !is_child(znodes->path, node->path)) {
+            found = true;
             add_participant(report, node, PARTICIPANT_WAITING);
             waiters++;
         }
@@ -126,10 +112,10 @@ static void add_semaphore(struct recipe_report *report,
     }
     out = add_layout(report, RECIPE_KIND_SEMAPHORE);
     buf_append_text(out, "Semaphore");
-    if (limit > 0) {
-        report->leases = limit;
-        buf_printf(out, " with %" PRId64 " lease%s", limit,
-                   limit == 1 ? "" : "s");
+    if (limit != NULL && parse_int(slice_make(limit->data, limit->data_len), 0,
+                                   1, INT32_MAX, &report->leases)) {
+        buf_printf(out, " with %" PRId64 " lease%s", report->leases,
+                   report->leases == 1 ? "" : "s");
     }
     buf_printf(out, ": %zu holding, %zu waiting.", holders, waiters);
 }
@@ -181,20 +167,6 @@ static void add_lock(struct recipe_report *report,
 
 /* ---- Barriers and groups ---- */
 
-static bool is_uuid(const char *name)
-{
-    static const size_t groups[] = {8, 4, 4, 4, 12};
-
-    for (size_t i = 0; i < 5; i++) {
-        if (strspn(name, "0123456789abcdef") != groups[i] ||
-            name[groups[i]] != (i < 4 ? '-' : '\0')) {
-            return false;
-        }
-        name += groups[i] + 1;
-    }
-    return true;
-}
-
 static size_t count_final_digits(const char *text)
 {
     size_t len = strlen(text), count = 0;
@@ -230,11 +202,11 @@ static unsigned member_kinds(const struct corral_result *node, bool has_ready)
                          RECIPE_KIND_GROUP;
     }
     /* Curator stores the same default data in a barrier and in a group. */
-    if (is_uuid(name)) {
+    if (recipe_name_is_uuid(name)) {
         return RECIPE_KIND_BARRIER | (has_ready ? 0 : RECIPE_KIND_GROUP);
     }
     /* Applications build their own locks and elections from such znodes. */
-    return count_final_digits(name) == SEQUENCE_DIGITS
+    return count_final_digits(name) >= SEQUENCE_DIGITS
                ? RECIPE_KIND_LOCK | RECIPE_KIND_ELECTION | RECIPE_KIND_GROUP
                : RECIPE_KIND_GROUP;
 }
@@ -368,7 +340,15 @@ static void add_plain_queue(struct recipe_report *report)
 static const char *explain_absence(const struct recipe_znodes *znodes)
 {
     const struct corral_result *children = znodes->results[READ_CHILDREN];
+    const struct corral_result *sample = znodes->results[READ_MEMBER_SAMPLE];
+    bool hidden = count_parts(sample) > 0;
 
+    for (size_t i = 0; i < count_parts(sample); i++) {
+        hidden &= sample->parts[i].code == CORRAL_NO_AUTH;
+    }
+    if (hidden) {
+        return "The recipe is unknown, because you may not read the children.";
+    }
     if (children->code == CORRAL_NO_NODE) {
         return "No recipe is in use, because the znode does not exist.";
     }
@@ -376,8 +356,7 @@ static const char *explain_absence(const struct recipe_znodes *znodes)
         return "The znode is part of the queue at its parent.";
     }
     return "No recipe was recognized. An idle recipe or a raised simple "
-           "barrier "
-           "looks like an ordinary znode.";
+           "barrier looks like an ordinary znode.";
 }
 
 static struct recipe_report *create_report(struct recipe_znodes *znodes)

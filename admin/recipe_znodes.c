@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "base/parse.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "client-lib/queue_reads.h"
 #include "client-lib/recipes/children_data.h"
@@ -54,23 +54,18 @@ recipe_znodes_get(const struct recipe_znodes *znodes, enum recipe_read read)
     return result != NULL && result->code == CORRAL_OK ? result : NULL;
 }
 
-int64_t recipe_znodes_limit(const struct recipe_znodes *znodes)
+bool recipe_name_is_uuid(const char *name)
 {
-    const struct corral_result *node = recipe_znodes_get(znodes, READ_LIMIT);
-    int64_t limit = 0;
+    static const size_t groups[] = {8, 4, 4, 4, 12};
 
-    if (node != NULL) {
-        (void)parse_int(slice_make(node->data, node->data_len), 0, 1, INT32_MAX,
-                        &limit);
+    for (size_t i = 0; i < 5; i++) {
+        if (strspn(name, "0123456789abcdef") != groups[i] ||
+            name[groups[i]] != (i < 4 ? '-' : '\0')) {
+            return false;
+        }
+        name += groups[i] + 1;
     }
-    return limit;
-}
-
-bool recipe_znodes_ids_are_leases(const struct recipe_znodes *znodes)
-{
-    return !znodes->has_ready &&
-           (recipe_znodes_get(znodes, READ_SEMAPHORE_QUEUE) != NULL ||
-            (znodes->has_bare_id && recipe_znodes_limit(znodes) > 0));
+    return true;
 }
 
 bool recipe_znodes_are_ephemeral(const struct corral_result *list)
@@ -91,20 +86,22 @@ bool recipe_znodes_are_ephemeral(const struct corral_result *list)
 static void survey_children(struct recipe_znodes *znodes,
                             const struct corral_result *children)
 {
-    bool has_entries = false, has_taken = false;
+    bool has_entries = false, has_taken = false, has_ready = false,
+         has_id = false;
 
     for (size_t i = 0; i < children->names_count; i++) {
         const char *name = children->names[i];
 
-        znodes->has_contender |=
-            lock_queue_parse_name(name).role != LOCK_ROLE_NONE;
-        znodes->has_bare_id |= lock_queue_is_bare_id(name);
-        znodes->has_ready |= strcmp(name, "ready") == 0;
-        znodes->has_leases |= strcmp(name, "leases") == 0;
+        znodes->may_have_contenders |=
+            lock_queue_parse_name(name).role != LOCK_ROLE_NONE ||
+            lock_queue_is_bare_id(name) || strcmp(name, "leases") == 0;
+        has_id |= lock_queue_is_bare_id(name) || recipe_name_is_uuid(name);
+        has_ready |= strcmp(name, "ready") == 0;
         znodes->plain_items += queue_is_plain_item(name);
         has_entries |= strcmp(name, "entries") == 0;
         has_taken |= strcmp(name, "taken") == 0;
     }
+    znodes->has_ready = has_ready && has_id;
     znodes->is_queue = has_entries && has_taken;
 }
 
@@ -194,8 +191,8 @@ static bool read_contenders(struct reader *reader)
     const struct recipe_znodes *znodes = reader->znodes;
     int code;
 
-    if (!znodes->has_contender && !znodes->has_leases &&
-        !recipe_znodes_ids_are_leases(znodes)) {
+    if (!znodes->may_have_contenders &&
+        recipe_znodes_get(znodes, READ_SEMAPHORE_QUEUE) == NULL) {
         return false;
     }
     code = corral_claim_line(reader->call.client, reader->call.path, on_result,
@@ -206,7 +203,13 @@ static bool read_contenders(struct reader *reader)
     return true;
 }
 
-/* Reads the first children that belong to no lock, semaphore or queue. */
+static bool is_counter_marker(const char *name)
+{
+    return text_starts_with(name, "add-") && lock_queue_is_bare_id(name + 4);
+}
+
+/* Reads the first children that belong to no lock, semaphore, queue or
+ * counter. */
 static bool read_members(struct reader *reader, bool sample)
 {
     struct recipe_znodes *znodes = reader->znodes;
@@ -215,14 +218,19 @@ static bool read_members(struct reader *reader, bool sample)
                                 : walk_sorted_names(children);
     const char *const *source = sample ? children->names : names;
     size_t max = sample ? MEMBER_SAMPLE : RECIPE_LISTED_MAX, count = 0;
-    bool has_leases = recipe_znodes_ids_are_leases(znodes);
+    const struct corral_result *line = znodes->results[READ_CONTENDERS];
+    bool ids_are_leases = false;
 
+    for (size_t i = 0; line != NULL && i < line->names_count; i++) {
+        ids_are_leases |= lock_queue_is_bare_id(line->names[i]);
+    }
     for (size_t i = 0; i < children->names_count; i++) {
         const char *name = source[i];
 
         if (lock_queue_parse_name(name).role != LOCK_ROLE_NONE ||
-            queue_is_plain_item(name) || strcmp(name, "ready") == 0 ||
-            (has_leases && lock_queue_is_bare_id(name))) {
+            queue_is_plain_item(name) || is_counter_marker(name) ||
+            (znodes->has_ready && strcmp(name, "ready") == 0) ||
+            (ids_are_leases && lock_queue_is_bare_id(name))) {
             continue;
         }
         if (count < max) {
@@ -256,7 +264,8 @@ static bool read_if_needed(struct reader *reader)
 
     switch (reader->read) {
         case READ_LIMIT:
-            return stat != NULL && stat->data_length > 0 &&
+            return znodes->results[READ_CONTENDERS] != NULL && stat != NULL &&
+                   stat->data_length > 0 &&
                    stat->data_length <= LIMIT_DIGITS_MAX &&
                    read_znode(reader, RECIPE_GET, mem_copy_text(path));
         case READ_SEMAPHORE_QUEUE:

@@ -10,11 +10,11 @@ enum { RECIPE_LISTED_MAX = 1000 };
 /* The requests, in the order in which they are sent. */
 enum recipe_read {
     READ_CHILDREN,
-    READ_LIMIT,           /* the path's data, if it is short like a number */
     READ_SEMAPHORE_QUEUE, /* the stat of PATH-__lock__ */
     READ_QUEUE_SIBLING,   /* a stat that exists if the parent is a queue */
     READ_CONTENDERS,      /* the result of corral_claim_line() */
-    READ_MEMBER_SAMPLE,   /* the stats of a few unrecognized children */
+    READ_LIMIT, /* the path's data, if it can be the limit of a semaphore */
+    READ_MEMBER_SAMPLE, /* the stats of a few unrecognized children */
     READ_MEMBERS,
     READ_TAKEN,         /* the names of the queue's locks */
     READ_TAKEN_ENTRIES, /* the stats of the locked items that still exist */
@@ -32,8 +32,9 @@ struct recipe_znodes {
      * code is OK, NO_NODE or NO_AUTH. */
     struct corral_result *results[READ_COUNT];
     /* The following fields describe the names of the children. */
-    bool has_contender, has_bare_id, has_ready, has_leases;
-    bool is_queue; /* `entries` and `taken` exist */
+    bool may_have_contenders;
+    bool has_ready; /* `ready` exists alongside the members of a barrier */
+    bool is_queue;  /* `entries` and `taken` exist */
     size_t plain_items;
     size_t members; /* counts the children of no other recipe */
 };
@@ -50,10 +51,8 @@ void recipe_znodes_free(struct recipe_znodes *znodes);
  * sent. */
 const struct corral_result *
 recipe_znodes_get(const struct recipe_znodes *znodes, enum recipe_read read);
-/* Returns the number of leases that is stored in the path, or 0. */
-int64_t recipe_znodes_limit(const struct recipe_znodes *znodes);
-/* Returns true if children with bare IDs are the leases of a semaphore. */
-bool recipe_znodes_ids_are_leases(const struct recipe_znodes *znodes);
+/* Returns true if name is a UUID, like the members of Curator's barrier. */
+bool recipe_name_is_uuid(const char *name);
 /* Returns true if the client could read one of the parts, and all such parts
  * are ephemeral znodes. list may be NULL. */
 bool recipe_znodes_are_ephemeral(const struct corral_result *list);

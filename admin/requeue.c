@@ -11,9 +11,8 @@
 #include "client-lib/wait.h"
 
 /* The operations of the multi. Creating the item's lock fails if a consumer of
- * the failed queue is processing the item. The deletion precedes both
- * creations, so that the multi succeeds in a queue that has reached its quota.
- */
+ * the failed queue is processing the item. The deletion comes first, so that
+ * the multi succeeds in a queue that has reached its quota. */
 enum { OP_CHECK, OP_DELETE, OP_LOCK, OP_UNLOCK, OP_CREATE, OP_COUNT };
 
 struct requeue {
@@ -35,7 +34,8 @@ static void free_requeue(struct requeue *requeue)
     mem_free(requeue);
 }
 
-/* Returns the cause of an error in an operation, or NULL if it is unknown. */
+/* Returns the cause of an error in an operation, or NULL if it is unknown. op
+ * is OP_COUNT for an error of the whole multi. */
 static const char *explain(size_t op, int code)
 {
     static const struct {
@@ -55,7 +55,10 @@ static const char *explain(size_t op, int code)
         {OP_CREATE, CORRAL_NO_NODE,
          "the queue's entries znode is missing (create it)"},
         {OP_CREATE, CORRAL_NO_AUTH,
-         "no CREATE permission on the queue's entries"}};
+         "no CREATE permission on the queue's entries"},
+        {OP_COUNT, CORRAL_CONNECTION_LOSS,
+         "the connection was lost, so the item may have moved (you can safely "
+         "try again)"}};
 
     for (size_t i = 0; i < sizeof(causes) / sizeof(*causes); i++) {
         if (causes[i].op == op && causes[i].code == code) {

@@ -162,7 +162,7 @@ CORRAL_API void corral_claim_node(const struct corral_claim *claim, char *text,
  * name of each contender's znode in names, and one entry in parts for each
  * name. By default, a contender for an exclusive lock has two znodes, but is
  * listed once, with the name that corral_claim_node() reports. The list is
- * empty if path does not exist.
+ * empty if path does not exist, or if it belongs to a barrier or a group.
  *
  * Each entry contains the znode's `path`, data and stat. The entry's `number`
  * is 1 for a holder and 0 for a waiter. If the client may not read a znode, its

@@ -4,14 +4,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/array_size.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/children_data.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/recipes/lock/claim.h"
 #include "client-lib/recipes/lock/claim_queue.h"
 #include "client-lib/wait.h"
+
+/* The znodes that may contain contenders or leases, in the order in which they
+ * are listed. The path itself comes last, so that a revocation directly follows
+ * the listing that has found no LeaderLatch. */
+enum parent {
+    PARENT_KAZOO_WAITERS,
+    PARENT_CURATOR_WAITERS,
+    PARENT_CURATOR_LEASES,
+    PARENT_PATH,
+    PARENT_COUNT
+};
+
+/* The suffixes must match set_znode_paths() in claim_api.c. */
+static const char *const parent_suffixes[PARENT_COUNT] = {"-__lock__", "/locks",
+                                                          "/leases", ""};
 
 /* The state of a pending corral_claim_line() or corral_claim_revoke() call. */
 struct queue_listing {
@@ -21,22 +36,12 @@ struct queue_listing {
     corral_code_fn *revoke_done; /* may be NULL */
     void *arg;
     struct retry_writer writer;
-    char *maybe_revoked; /* the target of an unanswered write, or NULL */
-    /* The index in parent_suffixes[] of the parent znode that is being
-     * listed. */
-    size_t at;
-    char **paths; /* the paths of the contenders found so far */
+    char *maybe_revoked;    /* the target of an unanswered write, or NULL */
+    enum parent at;         /* the parent that is being listed */
+    bool has_kazoo_waiters; /* PATH-__lock__ exists, even if it is empty */
+    char **paths;           /* the paths of the contenders found so far */
     size_t count, capacity;
 };
-
-/* The suffixes to append to a lock's path to get every parent that may contain
- * contenders or leases. They must match set_znode_paths() in claim_api.c. The
- * path itself comes last, so that a revocation directly follows the listing
- * that has found no LeaderLatch. */
-static const char *const parent_suffixes[] = {"-__lock__", "/locks", "/leases",
-                                              ""};
-
-enum { PARENT_SUFFIX_COUNT = ARRAY_SIZE(parent_suffixes) };
 
 /* Returns the path of the parent to list next. The caller must free the
  * result. */
@@ -104,7 +109,25 @@ static void clear_paths(struct queue_listing *listing)
     }
     mem_free(listing->paths);
     listing->paths = NULL;
-    listing->count = listing->capacity = listing->at = 0;
+    listing->count = listing->capacity = 0;
+    listing->at = PARENT_KAZOO_WAITERS;
+}
+
+/* Removes the contenders for which matches() returns true. */
+static void drop_paths(struct queue_listing *listing,
+                       bool (*matches)(const struct queue_listing *listing,
+                                       const char *path))
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < listing->count; i++) {
+        if (matches(listing, listing->paths[i])) {
+            mem_free(listing->paths[i]);
+        } else {
+            listing->paths[kept++] = listing->paths[i];
+        }
+    }
+    listing->count = kept;
 }
 
 static void finish_listing(struct queue_listing *listing, int code)
@@ -140,15 +163,34 @@ static int send_revoke(void *arg, corral_done_fn *done, void *done_arg)
                       strlen(CLAIM_REVOKE), -1, done, done_arg);
 }
 
+/* Returns true if path starts with the listed path followed by `parent`. */
+static bool is_below(const struct queue_listing *listing, const char *path,
+                     const char *parent)
+{
+    const char *root = listing->call.path;
+    size_t len = parent[0] == '/' && strcmp(root, "/") == 0 ? 0 : strlen(root);
+
+    return strncmp(path + len, parent, strlen(parent)) == 0;
+}
+
+static bool is_curator_waiter(const struct queue_listing *listing,
+                              const char *path)
+{
+    return is_below(listing, path, "/locks/");
+}
+
+static bool has_bare_id(const struct queue_listing *listing, const char *path)
+{
+    (void)listing;
+    return lock_queue_is_bare_id(recipe_basename(path));
+}
+
 /* Returns true if path is in the wait queue of a semaphore. */
 static bool waits_for_lease(const struct queue_listing *listing,
                             const char *path)
 {
-    const char *root = listing->call.path;
-    size_t len = strcmp(root, "/") == 0 ? 0 : strlen(root);
-
-    return strncmp(path + len, "-__lock__/", strlen("-__lock__/")) == 0 ||
-           strncmp(path + len, "/locks/", strlen("/locks/")) == 0;
+    return is_below(listing, path, "-__lock__/") ||
+           is_curator_waiter(listing, path);
 }
 
 /* Returns true if the semaphore lease at index `at` of the sorted contender
@@ -234,37 +276,11 @@ static void on_revoked(void *arg, enum write_outcome outcome,
     }
 }
 
-/* Collects the contenders under one parent, treating a missing parent as empty.
- * After the last parent, reads the contenders' data or sends the revocation
- * request. */
-static void on_children_listed(void *arg, const struct corral_result *result)
+/* Reads the contenders' data or sends the revocation request. */
+static void use_contenders(struct queue_listing *listing)
 {
-    struct queue_listing *listing = arg;
     struct corral *client = listing->call.client;
-    char *path = current_parent_path(listing);
 
-    for (size_t i = 0; i < result->names_count; i++) {
-        char *node = recipe_join_path(path, result->names[i]);
-
-        if (parse_contender_path(node).role == LOCK_ROLE_NONE ||
-            lock_queue_is_companion(result->names[i])) {
-            mem_free(node);
-            continue;
-        }
-        listing->paths = mem_grow(listing->paths, &listing->capacity,
-                                  listing->count + 1, sizeof(char *));
-        listing->paths[listing->count++] = node;
-    }
-    mem_free(path);
-    if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        finish_listing(listing, result->code);
-        return;
-    }
-    if (++listing->at < PARENT_SUFFIX_COUNT) {
-        retry_until_session_lost(client, send_list_children, on_children_listed,
-                                 listing);
-        return;
-    }
     if (listing->count > 0) {
         qsort(listing->paths, listing->count, sizeof(char *),
               compare_contenders);
@@ -293,6 +309,122 @@ static void on_children_listed(void *arg, const struct corral_result *result)
     } else {
         retry_write(&listing->writer, WRITE_VERIFIED, send_revoke, on_revoked,
                     listing);
+    }
+}
+
+/* Returns true if the first child with a bare ID is a semaphore's lease. It
+ * could also be a member of a barrier or group, or an ordinary znode. */
+static bool is_lease(const struct queue_listing *listing,
+                     const struct corral_result *parent,
+                     const struct corral_result *child)
+{
+    int64_t limit;
+
+    if (child->stat != NULL && child->stat->ephemeral_owner == 0) {
+        return false;
+    }
+    /* The servers delete libcorral's empty wait queue, and the parent can have
+     * other data than a limit. Only the text of recipe_describe_process() then
+     * identifies a lease. */
+    return listing->has_kazoo_waiters ||
+           parse_int(slice_make(parent->data, parent->data_len), 0, 1,
+                     INT32_MAX, &limit) ||
+           (child->data_len > 0 &&
+            memmem(child->data, child->data_len, " pid ", 5) != NULL);
+}
+
+static void on_bare_id_read(void *arg, const struct corral_result *result)
+{
+    struct queue_listing *listing = arg;
+
+    if (result->code != CORRAL_OK) {
+        finish_listing(listing, result->code);
+        return;
+    }
+    if (!is_lease(listing, &result->parts[0], &result->parts[1])) {
+        drop_paths(listing, has_bare_id);
+    }
+    use_contenders(listing);
+}
+
+/* Reads only one child with a bare ID, because an ordinary znode can have many.
+ * That child is the one to which a revocation would write. */
+static void check_bare_ids(struct queue_listing *listing)
+{
+    const char *paths[] = {listing->call.path, NULL};
+
+    for (size_t i = 0; i < listing->count; i++) {
+        if (has_bare_id(listing, listing->paths[i]) &&
+            (paths[1] == NULL ||
+             compare_contenders(&listing->paths[i], &paths[1]) < 0)) {
+            paths[1] = listing->paths[i];
+        }
+    }
+    if (paths[1] == NULL) {
+        use_contenders(listing);
+        return;
+    }
+    children_read_each(
+        listing->call.client, NULL,
+        &(struct corral_result){.names = paths, .names_count = 2},
+        (struct children_read_options){.retries = true}, on_bare_id_read,
+        listing);
+}
+
+/* Returns true if a recipe on the listed path creates such a name in the
+ * current parent. */
+static bool belongs_to_parent(const struct queue_listing *listing,
+                              const char *name)
+{
+    enum lock_role role = lock_queue_parse_name(name).role;
+
+    if (role == LOCK_ROLE_NONE) {
+        return listing->at == PARENT_PATH && lock_queue_is_bare_id(name);
+    }
+    return !lock_queue_is_companion(name) &&
+           (listing->at == PARENT_PATH ||
+            (role == LOCK_ROLE_LEASE) ==
+                (listing->at == PARENT_CURATOR_LEASES));
+}
+
+/* Collects the contenders under one parent, treating a missing parent as
+ * empty. */
+static void on_children_listed(void *arg, const struct corral_result *result)
+{
+    struct queue_listing *listing = arg;
+    size_t count_before = listing->count;
+    bool is_barrier = false;
+    char *path;
+
+    if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
+        finish_listing(listing, result->code);
+        return;
+    }
+    path = current_parent_path(listing);
+    for (size_t i = 0; i < result->names_count; i++) {
+        is_barrier |= strcmp(result->names[i], "ready") == 0;
+        if (belongs_to_parent(listing, result->names[i])) {
+            listing->paths = mem_grow(listing->paths, &listing->capacity,
+                                      listing->count + 1, sizeof(char *));
+            listing->paths[listing->count++] =
+                recipe_join_path(path, result->names[i]);
+        }
+    }
+    mem_free(path);
+    if (listing->at == PARENT_KAZOO_WAITERS) {
+        listing->has_kazoo_waiters = result->code == CORRAL_OK;
+    } else if (listing->at == PARENT_CURATOR_LEASES &&
+               listing->count == count_before) {
+        /* Without a lease, PATH/locks is an unrelated lock. */
+        drop_paths(listing, is_curator_waiter);
+    } else if (is_barrier) {
+        drop_paths(listing, has_bare_id);
+    }
+    if (++listing->at < PARENT_COUNT) {
+        retry_until_session_lost(listing->call.client, send_list_children,
+                                 on_children_listed, listing);
+    } else {
+        check_bare_ids(listing);
     }
 }
 

@@ -8,6 +8,7 @@ from typing import Iterator, List
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower, corral
+from harness.proxy import MULTIS, Interrupter
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
@@ -86,6 +87,71 @@ def test_revoke_leaves_the_member_of_a_barrier_alone() -> None:
     ephemeral('/barrier/' + ID)
     cli('revoke', '/barrier', status=3)
     equal(zk.get('/barrier/' + ID)[0], b'')
+
+
+def test_other_znodes_below_a_lock_are_not_its_contenders() -> None:
+    """Each znode sorts before the holder in the library's wait queue."""
+    for number, (name, is_ephemeral) in enumerate([
+            (ID, False), (ID, True), ('leases/' + ID, False),
+            ('leases/%s__lock__0000000000' % ID, True),
+            ('locks/%s__lock__0000000000' % ID, True)]):
+        path = '/nested/%d' % number
+        other = path + '/' + name
+        holder = '%s/%s__lock__0000000001' % (path, ID)
+        zk.create(other, b'precious', ephemeral=is_ephemeral, makepath=True)
+        ephemeral(holder, b'anna')
+        equal([(one['path'], one['holds'])
+               for one in cli.json('contenders', path)], [(holder, True)])
+        code, _, err = cli.result('lock', '--wait', '0s', path, '--', 'true')
+        assert code != 0 and b'held by anna' in err, err
+        cli('revoke', path)
+        equal((zk.get(other)[0], zk.get(holder)[0]),
+              (b'precious', b'__REVOKE__'))
+
+
+def test_a_semaphore_is_recognized_without_a_limit_or_wait_queue() -> None:
+    cli('create', '/described', 'export slots')
+    holder = Follower(cli, 'semaphore', '-n', '2', '/described')
+    holder.line()
+    # The servers delete this empty container after a minute.
+    wait_for(lambda: not zk.get_children('/described-__lock__'), 'the lease')
+    zk.delete('/described-__lock__')
+    equal(summary('/described'), 'Semaphore: 1 holding, 0 waiting.')
+    equal(len(cli.json('contenders', '/described')), 1)
+    cli('revoke', '/described')
+    holder.end()
+
+
+def test_wrapped_sequence_numbers_keep_their_order() -> None:
+    for number in '-2147483648', '2147483646':
+        ephemeral('/wrapped/%s__lock__%s' % (ID, number), number.encode())
+    equal([(one['data'], one['holds'])
+           for one in cli.json('contenders', '/wrapped')],
+          [('2147483646', True), ('-2147483648', False)])
+    ephemeral('/wide/n_10000000000')
+    assert summary('/wide').startswith('Ambiguous'), summary('/wide')
+
+
+def test_a_group_has_the_members_that_member_list_prints() -> None:
+    for name in 'ready', 'steady':
+        ephemeral('/crew/' + name)
+    equal([one['name'] for one in
+           cli.json('recipe', '/crew')[0]['participants']],
+          ['ready', 'steady'])
+    equal(len(cli('member', 'list', '/crew').splitlines()), 2)
+
+
+def test_the_marker_of_a_counter_is_no_member() -> None:
+    ephemeral('/counter/add-' + ID)
+    equal(cli.json('recipe', '/counter')[0]['kinds'], [])
+
+
+def test_unreadable_members_are_not_reported_as_absent() -> None:
+    zk.ensure_path('/private')
+    zk.create('/private/alpha', ephemeral=True,
+              acl=[make_digest_acl('alice', 'secret', all=True)])
+    assert 'may not read' in summary('/private'), summary('/private')
+    assert cli('recipe', '/private', env=ALICE).startswith('Group: 1 member.')
 
 
 def test_a_member_that_joins_a_started_round_is_running() -> None:
@@ -169,7 +235,31 @@ def test_requeue_keeps_the_priority_and_the_acl() -> None:
 def test_requeue_works_on_zookeeper() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as server:
-        check_requeue(Cli('127.0.0.1:%d' % server.port))
+        client = Cli('127.0.0.1:%d' % server.port)
+        check_requeue(client)
+        # Unlike Corral, ZooKeeper cannot repeat a lost reply.
+        fail_item(client, '/lost')
+        proxy = Interrupter(('127.0.0.1', server.port))
+        proxy.lose(MULTIS, deliver=True)
+        operator = Follower(Cli(proxy.hosts), 'queue', 'requeue', '/lost',
+                            ITEM)
+        proxy.wait_for_loss()
+        proxy.allow()
+        err = operator.process.communicate(timeout=60)[1]
+        proxy.close()
+        assert b'the item may have moved' in err, err
+        client('queue', 'requeue', '/lost', ITEM, status=3)
+        equal(client('queue', 'count', '/lost'), '1\n')
+
+
+def test_concurrent_requeues_move_an_item_once() -> None:
+    fail_item(cli, '/race')
+    operators = [Follower(cli, 'queue', 'requeue', '/race', '--', ITEM)
+                 for _ in range(3)]
+    for operator in operators:
+        operator.process.communicate(timeout=60)
+    equal(sorted(one.process.returncode for one in operators), [0, 3, 3])
+    equal(summary('/race'), 'Queue: 1 waiting, 0 running, 0 failed.')
 
 
 def test_requeue_works_in_a_full_quota() -> None:

@@ -267,17 +267,14 @@ int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
     int code = recipe_inspect_wait(cli->client, path, &report);
     int status;
 
-    /* The library would mistake a barrier's members for a semaphore's leases.
-     */
     if (code == CORRAL_OK) {
-        code = report->contenders_count == 0
-                   ? CORRAL_NO_NODE
-                   : corral_claim_revoke_wait(cli->client, path);
+        code = corral_claim_revoke_wait(cli->client, path);
     }
     status = code == CORRAL_INVALID_STATE
                  ? cli_fail_with_text(cli, code, corral_reason(), path)
                  : cli_fail(cli, code, "revoke", path);
-    if (code == CORRAL_OK && report->participants[0].node->data_len > 0) {
+    if (code == CORRAL_OK && report->contenders_count > 0 &&
+        report->participants[0].node->data_len > 0) {
         const struct corral_result *holder = report->participants[0].node;
         struct buf who = {0};
 
