@@ -117,7 +117,7 @@ export class RecipeView {
         const moved = await showDialog(`Failed item ${escapeInvisible(name)}`, [
             h("pre", {}, text ?? hexText(fromBase64(content.data_base64 ?? ""))),
             h("p", { class: "hint" }, text === null && "The data is shown in hexadecimal. ",
-                "A requeued item keeps its priority and ACL, and gets all its attempts again."),
+                "A requeued item keeps its priority and ACL, and its count of attempts is reset."),
         ], "Requeue", () => api.json(apiPath("requeue", this.path),
             { method: "POST", query: { item: name } }));
 

@@ -113,8 +113,8 @@ const struct cli_command cli_recipe_commands[] = {
      NULL, 2, -1, cli_queue_requeue, CLI_CLIENT,
      .example = "queue requeue /jobs entry-100-0000000007",
      .notes = "ITEM is the name of a child of PATH/failed/entries. Each item "
-              "moves in one transaction, keeps its priority and ACL, and gets "
-              "all its attempts again. corral prints the new path of each "
+              "moves in one transaction, keeps its priority and ACL, and has "
+              "its count of attempts reset. corral prints the new path of each "
               "item, and stops at the first error.\n"},
     {"recipe", "PATH", "Show which recipe uses a path, and its clients.", NULL,
      1, 1, cli_recipe_show, CLI_CLIENT, .example = "recipe /jobs",
