@@ -136,10 +136,25 @@ static bool awaits_missing_voter(const struct sim *sim)
     return false;
 }
 
+/* Returns true if a reverted server has stopped under the rule SoleVoterStops,
+ * which only an operator can resolve. */
+static bool has_stopped_sole_voter(const struct sim *sim)
+{
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        const struct server *server = &sim->servers[id];
+
+        if (server->up && server->rollback.is_outdated &&
+            server_zab(server)->competing_leader != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool damage_owes_progress(const struct sim *sim)
 {
     return (!sim->damage.has_occurred || damage_quorum_is_intact(sim, 0)) &&
-           !awaits_missing_voter(sim);
+           !awaits_missing_voter(sim) && !has_stopped_sole_voter(sim);
 }
 
 void damage_on_fatal(struct sim *sim, const struct server *server)
