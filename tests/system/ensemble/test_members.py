@@ -112,7 +112,8 @@ def one_to_three_and_back(e: Growing) -> None:
         member.quorum_port = e.ports.take()
         member.election_port = e.ports.take()
         member.start()
-        two.corral('server', 'replace', e.line(member))
+        # On the same host, the new server may already listen on the old ports.
+        two.corral('server', 'replace', '--force', e.line(member))
         wait_for(lambda: member.mode() == 'follower', 'it to follow')
     writer.wait_progress()
 
