@@ -66,9 +66,10 @@ const char *password_hash(const struct corral_acl *entry, struct buf *id)
         return NULL;
     }
     if (strcmp(strchrnul(entry->id, ':'), ":x") == 0) {
-        return "invalid password \"x\": getacl prints x in place of a hidden "
+        return "invalid password \"x\": clients without the ADMIN permission "
+               "see x in place of a hidden "
                "password hash (specify the real password, or use auth::cdrwa "
-               "for your --auth user)";
+               "for your own user)";
     }
     return password_hash_login(entry->id, id);
 }

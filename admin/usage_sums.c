@@ -64,6 +64,7 @@ static struct usage_row *row_find_or_create(struct usage_rows *rows,
         rows->items = mem_grow(rows->items, &rows->capacity, rows->count + 1,
                                sizeof(struct usage_row *));
         rows->items[rows->count++] = row;
+        rows->name_bytes += name.len;
     }
     return row;
 }

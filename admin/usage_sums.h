@@ -40,6 +40,7 @@ struct usage_rows {
     struct map by_name;
     struct usage_row **items;
     size_t count, capacity;
+    size_t name_bytes; /* the total length of the names */
 };
 
 struct usage_sums {

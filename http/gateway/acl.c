@@ -3,7 +3,6 @@
 
 #include "admin/password.h"
 #include "base/mem.h"
-#include "client-lib/session/server_kind.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
 #include "proto/address.h"
@@ -53,9 +52,18 @@ static const char *digest_login(const struct call *call)
                : (const char *)session->user.data;
 }
 
+bool api_acl_is_ambiguous(const struct corral_acl_list *acl)
+{
+    for (size_t i = 0; i < acl->count; i++) {
+        if (password_resembles_long_hash(&acl->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *api_acl_hash(const struct call *call, struct arena *arena,
-                         enum long_secret long_secret,
-                         struct corral_acl_list *acl)
+                         enum server_kind server, struct corral_acl_list *acl)
 {
     struct corral_acl *items = ARENA_NEW(arena, struct corral_acl, acl->count);
     const char *login = digest_login(call), *problem = NULL;
@@ -67,7 +75,7 @@ const char *api_acl_hash(const struct call *call, struct arena *arena,
         if (login != NULL && strcmp(entry->scheme, "digest") == 0 &&
             strcmp(entry->id, login) == 0) {
             problem = password_hash_login(login, &id);
-        } else if (long_secret == LONG_SECRET_IS_HASH &&
+        } else if (server == SERVER_ZOOKEEPER &&
                    password_resembles_long_hash(entry)) {
             buf_append_text(&id, entry->id);
         } else {
@@ -86,7 +94,7 @@ const char *api_acl_hash(const struct call *call, struct arena *arena,
 /* ---- The caller's access ---- */
 
 /* Returns true if the entry names the caller's digest credentials. The server's
- * list of identities omits the hash, which tells whether the password fits. */
+ * list of identities omits the hash, so it cannot reveal a wrong password. */
 static bool names_digest_login(const struct call *call,
                                const struct corral_acl *entry)
 {
@@ -197,12 +205,10 @@ static void on_identities(void *arg, const struct corral_result *result)
     }
 }
 
-static void hash_and_write_acl(struct acl_call *job,
-                               enum long_secret long_secret)
+static void hash_and_write_acl(struct acl_call *job, enum server_kind server)
 {
     struct call *call = job->call;
-    const char *problem =
-        api_acl_hash(call, job->arena, long_secret, &job->hashed);
+    const char *problem = api_acl_hash(call, job->arena, server, &job->hashed);
 
     if (problem != NULL) {
         http_error(call->request, 400, "INVALID_ACL", "%s: %s", problem,
@@ -219,20 +225,8 @@ static void hash_and_write_acl(struct acl_call *job,
 static void on_server_identified(void *arg, const struct corral_result *result)
 {
     if (check_step(arg, result->code)) {
-        hash_and_write_acl(arg, result->number == SERVER_ZOOKEEPER
-                                    ? LONG_SECRET_IS_HASH
-                                    : LONG_SECRET_IS_PASSWORD);
+        hash_and_write_acl(arg, (enum server_kind)result->number);
     }
-}
-
-static bool has_long_secret(const struct corral_acl_list *acl)
-{
-    for (size_t i = 0; i < acl->count; i++) {
-        if (password_resembles_long_hash(&acl->items[i])) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void set_acl(struct call *call, int32_t version)
@@ -254,11 +248,11 @@ static void set_acl(struct call *call, int32_t version)
     arena = arena_create(1024);
     job = ARENA_NEW(arena, struct acl_call, 1);
     *job = (struct acl_call){call, version, body, acl, acl, arena};
-    if (has_long_secret(&acl)) {
+    if (api_acl_is_ambiguous(&acl)) {
         (void)check_step(job, client_identify_server(
                                   call->client, on_server_identified, job));
     } else {
-        hash_and_write_acl(job, LONG_SECRET_IS_PASSWORD);
+        hash_and_write_acl(job, SERVER_UNKNOWN);
     }
 }
 

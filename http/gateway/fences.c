@@ -157,8 +157,8 @@ static const char *copy_hashed_acl(struct fence_call *fence_call,
         }
     }
     fence_call->change.acl = *acl;
-    return api_acl_hash(fence_call->call, fence_call->arena,
-                        LONG_SECRET_IS_PASSWORD, &fence_call->change.acl);
+    return api_acl_hash(fence_call->call, fence_call->arena, SERVER_CORRAL,
+                        &fence_call->change.acl);
 }
 
 static void start_fence_change(struct call *call, enum fence_action action,

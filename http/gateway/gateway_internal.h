@@ -19,6 +19,7 @@
 #include "admin/redact.h"
 #include "admin/reports.h"
 #include "base/list.h"
+#include "client-lib/session/server_kind.h"
 #include "http/csrf.h"
 #include "http/gateway/background.h"
 #include "http/gateway/gateway.h"
@@ -308,14 +309,14 @@ call_fn historical_node_get, historical_acl_get, historical_children_get,
     historical_tree_get, historical_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
 
-/* How to treat a digest secret that resembles a SHA-2 or SHA-3 hash. Only
- * ZooKeeper can be configured to use such hashes. */
-enum long_secret { LONG_SECRET_IS_PASSWORD, LONG_SECRET_IS_HASH };
+/* Returns true if a digest secret resembles a SHA-2 or SHA-3 hash. Such a
+ * secret is a hash on ZooKeeper and a password on other servers, so
+ * api_acl_hash() then needs the result of client_identify_server(). */
+bool api_acl_is_ambiguous(const struct corral_acl_list *acl);
 /* Replaces the items of acl with copies in arena whose passwords are hashed.
  * Returns NULL on success, or a static error message. */
 const char *api_acl_hash(const struct call *call, struct arena *arena,
-                         enum long_secret long_secret,
-                         struct corral_acl_list *acl);
+                         enum server_kind server, struct corral_acl_list *acl);
 /* Like call_check_result(), for a request that creates a znode or sets its
  * data. If the write would exceed a quota, the error names that quota. */
 bool call_check_write_result(struct call *call, int code);

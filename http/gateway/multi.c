@@ -11,12 +11,15 @@
 #include "proto/client.h"
 
 /* The operations to pass to corral_multi(). Their strings and data point into
- * the parsed JSON. */
+ * the parsed JSON, and their hashed ACLs into the arena. */
 struct ops {
     struct corral_op *items;
     struct corral_acl_list *acls;
     const cJSON **acl_json;
     size_t count;
+    struct arena *arena;
+    enum server_kind server;
+    bool ambiguous; /* The hashes depend on the kind of the server. */
 };
 
 /* The required and the optional keys of each operation type. */
@@ -91,6 +94,21 @@ static const char *parse_create_mode(const struct call *call, const cJSON *json,
                  "omitted otherwise";
 }
 
+/* Gives a create operation a copy of acl whose passwords are hashed. Returns
+ * NULL on success, or an error message. */
+static const char *set_hashed_acl(const struct call *call, struct ops *ops,
+                                  const struct corral_acl_list *acl,
+                                  struct corral_op *op)
+{
+    struct corral_acl_list *hashed =
+        ARENA_NEW(ops->arena, struct corral_acl_list, 1);
+
+    *hashed = *acl;
+    op->create.acl = hashed;
+    ops->ambiguous = ops->ambiguous || api_acl_is_ambiguous(acl);
+    return api_acl_hash(call, ops->arena, ops->server, hashed);
+}
+
 /* Parses one operation into the next slot of ops. On failure, appends a message
  * to why and returns false. */
 static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
@@ -119,11 +137,11 @@ static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
             return false;
         }
         ops->acl_json[i] = acl;
-        op->create.acl = &ops->acls[i];
+        wrong = set_hashed_acl(call, ops, &ops->acls[i], op);
     }
     if (op->type == CORRAL_OP_SET && data.ptr == NULL) {
         wrong = "\"data\" must be a string; use \"\" to set empty data";
-    } else if (op->type == CORRAL_OP_CREATE) {
+    } else if (op->type == CORRAL_OP_CREATE && wrong == NULL) {
         wrong = parse_create_mode(call, json, op);
         if (cJSON_GetObjectItemCaseSensitive(json, "data") == NULL &&
             data.ptr == NULL) {
@@ -146,6 +164,7 @@ static void ops_deinit(struct ops *ops, size_t count)
     mem_free(ops->items);
     mem_free(ops->acls);
     mem_free(ops->acl_json);
+    arena_destroy(ops->arena);
 }
 
 /* ---- Response ---- */
@@ -302,11 +321,15 @@ static void send_ops(struct call *call, const struct ops *ops)
     }
 }
 
-void api_multi_post(struct call *call)
+static void on_server_identified(void *arg, const struct corral_result *result);
+
+/* Parses and sends the operations. If an ACL is ambiguous and the server is
+ * unknown, identifies the server and then starts again. */
+static void run_multi(struct call *call, enum server_kind server)
 {
     cJSON *json = input_parse_body(call);
     int count = cJSON_GetArraySize(json);
-    struct ops ops = {0};
+    struct ops ops = {.server = server};
     struct buf why = {0};
     cJSON *item;
 
@@ -324,6 +347,7 @@ void api_multi_post(struct call *call)
     ops.items = MEM_ARRAY(struct corral_op, (size_t)count);
     ops.acls = MEM_ARRAY(struct corral_acl_list, (size_t)count);
     ops.acl_json = MEM_ARRAY(const cJSON *, (size_t)count);
+    ops.arena = arena_create(1024);
     cJSON_ArrayForEach(item, json)
     {
         if (!parse_op(call, item, &ops, &why)) {
@@ -331,7 +355,10 @@ void api_multi_post(struct call *call)
         }
         ops.count++;
     }
-    if (item == NULL) {
+    if (item == NULL && ops.ambiguous && server == SERVER_UNKNOWN) {
+        call_fail_on_error(call, client_identify_server(
+                                     call->client, on_server_identified, call));
+    } else if (item == NULL) {
         send_ops(call, &ops);
     } else {
         buf_printf(&why, " (operation %zu)", ops.count + 1);
@@ -339,4 +366,16 @@ void api_multi_post(struct call *call)
     }
     ops_deinit(&ops, (size_t)count);
     cJSON_Delete(json);
+}
+
+static void on_server_identified(void *arg, const struct corral_result *result)
+{
+    if (call_check_result(arg, result->code)) {
+        run_multi(arg, (enum server_kind)result->number);
+    }
+}
+
+void api_multi_post(struct call *call)
+{
+    run_multi(call, SERVER_UNKNOWN);
 }

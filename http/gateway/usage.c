@@ -1,9 +1,10 @@
 /* Implements GET /v1/usage, which reports the rows of "corral usage".
  *
- * The steps follow each other from the bottom of this file to the top: check
- * the caller's privileges, list the sessions, measure the subtrees, find the
- * ephemeral znodes, collect the servers' usage reports, and read the quotas. A
- * caller who may not see the activity of clients gets only sizes and quotas. */
+ * The steps are defined in reverse order, starting at the end of the file:
+ * check the caller's privileges, list the sessions, measure the subtrees, find
+ * the ephemeral znodes, collect the servers' usage reports, and read the
+ * quotas. A caller who may not see the activity of clients gets only sizes and
+ * quotas. */
 #include <string.h>
 
 #include "admin/quota.h"
@@ -16,7 +17,7 @@
 enum {
     DEFAULT_ROWS = 50,
     ROWS_MAX = 1000,
-    ROW_BYTES = 256 /* the approximate memory that one row uses */
+    ROW_BYTES = 256 /* the approximate memory of a row, without its name */
 };
 
 struct usage_call {
@@ -251,7 +252,8 @@ static void report_memory(void *arg)
 
     http_set_handler_memory(call->request,
                             job->search.walk.queue.capacity +
-                                job->sums.children.count * ROW_BYTES);
+                                job->sums.children.count * ROW_BYTES +
+                                job->sums.children.name_bytes);
 }
 
 static void on_denied(void *arg, const char *path)

@@ -3,6 +3,7 @@
 usage report, on a server's own HTTP port."""
 
 import base64
+import contextlib
 import json
 from typing import Any, Iterator
 
@@ -14,6 +15,11 @@ from harness.corral_web import Answer, Api
 from harness.fenced import SHOP_ACL, SUPER, SUPER_CONFIG, basic, hashed
 
 ADMINISTRATOR = 'admin:password'
+LIKE_SHA256 = 'bob:' + base64.b64encode(b'\xfe' * 32).decode()
+# Each digest ID of a request, and the ID that the server must store.
+DIGEST_IDS = (('bob:secret', hashed('bob:secret')),
+              (hashed('bob:a'), hashed('bob:a')),
+              (LIKE_SHA256, hashed(LIKE_SHA256)))
 
 api: Api = named_tests.UNSET
 root: Cli = named_tests.UNSET
@@ -40,15 +46,24 @@ def put_acl(query: str, login: str, scheme: str, name: str,
 
 
 def test_passwords_are_hashed_and_hashes_are_kept() -> None:
-    like_sha256 = 'bob:' + base64.b64encode(b'\xfe' * 32).decode()
-    for given, stored in (('bob:secret', hashed('bob:secret')),
-                          (hashed('bob:a'), hashed('bob:a')),
-                          (like_sha256, hashed(like_sha256))):
+    for given, stored in DIGEST_IDS:
         equal(put_acl('', SUPER, 'digest', given).status, 200)
         equal(get('acl/shop')['acl'][0]['id'], stored)
     for invalid in 'bob', 'bob:x':
         equal(put_acl('', SUPER, 'digest', invalid).json['error'],
               'INVALID_ACL')
+
+
+def test_a_multi_hashes_passwords_and_keeps_hashes() -> None:
+    def create(name: str) -> Answer:
+        return api('POST', '/v1/multi', json.dumps([{
+            'op': 'create', 'path': '/n', 'sequential': True,
+            'acl': [{'scheme': 'digest', 'id': name, 'perms': 'r'}]}]))
+
+    for given, stored in DIGEST_IDS:
+        path = create(given).json['results'][0]['path']
+        equal(get('acl' + path)['acl'][0]['id'], stored)
+    assert 'hidden password hash' in create('bob:x').json['message']
 
 
 def test_the_callers_own_password_is_hashed_even_if_it_resembles_a_hash(
@@ -95,6 +110,18 @@ def test_usage_has_the_figures_of_the_cli() -> None:
            for row in root.json('usage', '/shop') if 'path' in row])
     equal((rows[0]['quota'], rows[1]['quota']['fullest'],
            rows[1]['quota']['percent']), (None, 'hard_bytes', 75))
+
+
+def test_the_names_in_a_usage_report_count_toward_the_memory_limit() -> None:
+    with CorralServer(ADMIN + 'httpMemoryMax=3m\n') as server:
+        small = Api('127.0.0.1', server.http_port())
+        for batch in range(8):
+            equal(small('POST', '/v1/multi', json.dumps(
+                [{'op': 'create', 'path': '/%d-%d' % (batch, i) + 'x' * 50000}
+                 for i in range(10)])).status, 200)
+        with contextlib.suppress(ConnectionError):
+            small('GET', '/v1/usage/?limit=1')
+        server.wait_log('http_memory')
 
 
 def test_usage_does_not_lend_the_operators_permissions() -> None:
