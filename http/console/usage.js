@@ -166,7 +166,9 @@ export class Usage {
             button(null, title, async () => {
                 this.sort = sort;
                 await this.updater.refresh();
-                document.getElementById(`sort-${name}-${sort}`)?.focus();
+                if (sort === this.sort) {
+                    document.getElementById(`sort-${name}-${sort}`)?.focus();
+                }
             }, { id: `sort-${name}-${sort}`,
                 "aria-sort": sort === this.sort && "descending" }));
 

@@ -226,14 +226,17 @@ def test_the_usage_page_sorts_and_truncates_many_children() -> None:
     page.go('usage=%2Fwide')
     page.see('Showing the top 50 of 2,100 rows', '.usage')
     page.find('.subtrees tr:nth-child(2)', '/wide/n1400')
-    # A slow sort does not replace the result of a later sort.
+    # A slow sort changes neither the result of a later sort nor the focus.
     page.driver.execute_script(INTERCEPT, 'sort=data')
     page.click('.subtrees th button', 'Data')
     wait_for_request('sort=data')
     page.click('.subtrees th button', 'Znodes')
     page.find('#sort-subtrees-znodes:focus')
-    page.driver.execute_script('release(false)')
-    page.find('#sort-subtrees-data:focus')
+    equal(page.driver.execute_async_script("""const done = arguments[0];
+        release(false);
+        requestIdleCallback(() => done([document.activeElement.id, requests
+            .find(({ url }) => url.includes("sort=data")).signal.aborted]));"""),
+          ['sort-subtrees-znodes', True])
     assert '/wide/n1400' in page.text(page.find('.subtrees tr:nth-child(2)'))
     page.click('.subtrees th button', 'Data')
     page.until(lambda: page.driver.execute_script(
