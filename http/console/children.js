@@ -4,7 +4,7 @@ import { copyNodes, exportNodes, moveNodes } from "./actions.js";
 import { api, apiPath, join, linkTo } from "./api.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf, runAndReportErrors } from "./dialogs.js";
-import { button, h, nodeIcon, isNarrow, setChildren } from "./dom.js";
+import { button, h, nodeIcon, isNarrow, patchChildren, setChildren } from "./dom.js";
 import { menu } from "./menu.js";
 import { RecipeView } from "./recipe.js";
 import { Rows } from "./rows.js";
@@ -19,8 +19,10 @@ import { Updater } from "./updater.js";
 const ROW = 32, ROW_NARROW = 44;
 // The size of a page. Only the first page is loaded unless the user asks for all.
 const PAGE = 10000;
-// The filter field is hidden if there are fewer children than this.
+// An empty filter field is hidden if there are fewer children than this.
 const FILTER_FROM = 12;
+// A list of this length can have long pauses between updates, so it shows its age.
+const AGE_FROM = 1000;
 
 /** @type {[Column, string][]} */
 const COLUMNS = [["name", "Name"], ["children", "Children"], ["bytes", "Size"],
@@ -94,6 +96,8 @@ export class Children {
                 this.draw();
                 setChildren(this.note, messageOf(error));
             } });
+        this.updater.age.hidden = true;
+        this.list.append(this.updater.age);
     }
 
     /** @param {AbortSignal} signal */
@@ -135,7 +139,8 @@ export class Children {
                 return one === other ? 0 : one < other ? -sign : sign;
             });
         }
-        setChildren(this.head, h("input", { type: "checkbox", "aria-label": "Select all",
+        patchChildren(this.head, h("input", { type: "checkbox", "aria-label": "Select all",
+            disabled: this.shown.length === 0,
             checked: this.chosen.size > 0 && this.chosen.size === this.shown.length,
             onchange: () => this.toggleSelectAll() }),
         COLUMNS.map(([column, title]) => h("button", { type: "button",
@@ -143,7 +148,8 @@ export class Children {
                 : this.down ? "descending" : "ascending",
             onclick: () => this.sort(column) }, title)));
         this.drawBar();
-        setChildren(this.note, this.left > 0 ? this.partialNotice()
+        this.updater.age.hidden = this.all.length < AGE_FROM;
+        patchChildren(this.note, this.left > 0 ? this.partialNotice()
             : this.shown.length === 0 ? "No children match the filter." : "");
         this.list.classList.toggle("owned", this.all.some(({ stat }) =>
             stat?.owner));
@@ -172,11 +178,11 @@ export class Children {
     drawBar() {
         const { paths } = this;
 
-        this.bar.hidden = paths.length === 0 && this.all.length < FILTER_FROM;
+        this.filter.hidden = this.all.length < FILTER_FROM && this.filter.value === "";
+        this.bar.hidden = paths.length === 0 && this.filter.hidden;
         if (!this.bar.contains(this.filter)) {
             this.bar.prepend(this.filter);
         }
-        this.filter.hidden = this.all.length < FILTER_FROM;
         if (this.barDrawn === JSON.stringify(paths)) {
             return;
         }
@@ -239,7 +245,7 @@ export class Children {
     renderRow({ name, stat }) {
         const path = join(this.path, name);
 
-        return h("div", { class: "row", role: "row", onclick:
+        return h("div", { class: "row", role: "row", "data-key": name, onclick:
             (/** @type {MouseEvent} */ event) => {
                 if (!(event.target instanceof HTMLInputElement)) {
                     event.preventDefault();

@@ -110,6 +110,8 @@ export class Fences {
     }
 
     show() {
+        /* The previous list may be outdated or belong to another user. */
+        setChildren(this.body, h("p", { class: "empty" }, "Loading…"));
         return this.updater.restart();
     }
 

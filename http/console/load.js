@@ -229,6 +229,9 @@ export class Load {
     }
 
     async show() {
+        /* The previous report may be outdated or belong to another user. */
+        setChildren(this.summary);
+        setChildren(this.details);
         if (this.ensemble !== api.selection) {
             this.ensemble = api.selection;
             this.asked = false;

@@ -1,6 +1,6 @@
 /* A virtual scrolling list. Only the visible rows have DOM elements, so a
  * list of 100,000 rows scrolls as fast as a short list. */
-import { h } from "./dom.js";
+import { h, patchChildren } from "./dom.js";
 
 // The number of extra rows rendered above and below the viewport.
 const SPARE = 8;
@@ -9,7 +9,7 @@ export class Rows {
     /**
      * @param {number} height the row height in pixels
      * @param {(index: number) => HTMLElement} make
-     *     creates the element for a row
+     *     creates the element for a row, under the rules of patchChildren()
      * @param {Record<string, unknown>} [attributes] for the scrolling element
      */
     constructor(height, make, attributes = {}) {
@@ -45,6 +45,9 @@ export class Rows {
         const first = Math.floor(top / this.height);
         const from = Math.max(0, first - SPARE);
         const to = Math.min(this.count, first + visible + SPARE);
+        const shown = new Map([.../** @type {NodeListOf<HTMLElement>} */ (
+            this.space.querySelectorAll(":scope > [data-key]"))]
+            .map((row) => [row.dataset.key, row]));
         const rows = [];
 
         for (let i = from; i < to; i++) {
@@ -52,9 +55,11 @@ export class Rows {
 
             row.style.top = `${i * this.height}px`;
             row.style.height = `${this.height}px`;
+            /* Move the displayed row, because it would otherwise be replaced. */
+            shown.get(row.dataset.key)?.style.setProperty("top", row.style.top);
             rows.push(row);
         }
-        this.space.replaceChildren(...rows);
+        patchChildren(this.space, rows);
         this.onseen(first, Math.min(this.count, first + visible) - 1);
     }
 

@@ -88,6 +88,9 @@ export class Sessions {
      */
     show(client) {
         this.filter.value = client ?? this.filter.value;
+        /* The previous list may be outdated or belong to another user. */
+        this.report = null;
+        setChildren(this.body, h("p", { class: "empty" }, "Loading…"));
         return this.updater.restart();
     }
 

@@ -131,7 +131,7 @@ export class Tree {
      * switching to another ensemble or user. */
     async reset() {
         this.root = new Item("/", null, 0);
-        this.visible = [];
+        this.rows.show(0); // The listeners of the rows refer to the discarded items.
         this.updater.restart();
         this.draw();
         await this.expand(this.root);
@@ -462,6 +462,7 @@ export class Tree {
         }
         return h("div", { class: `row${selected ? " selected" : ""}${
             Date.now() - item.changed < NEW_MS ? " changed" : ""}`,
+            "data-key": `${item.changed} ${item.path}`,
             style: inside, role: "treeitem", "aria-selected":
                 String(selected), id: selected ? "selected" : null,
             "aria-level": depth + 1, "aria-expanded":

@@ -61,8 +61,9 @@ export class Updater {
         // Both are NaN until the first call of refresh() or restart().
         this.began = NaN;
         this.ended = NaN;
-        this.cost = 0; // The duration of the latest load, if it was successful.
-        this.changed = false; // The data may have changed since that load began.
+        // The durations of the latest two loads. An outage counts as 0.
+        this.durations = [0, 0];
+        this.changed = false; // The data may have changed since the latest load began.
         /**
          * When the displayed data was loaded, in milliseconds since the Unix
          * epoch, or null if the view displays no data.
@@ -123,7 +124,7 @@ export class Updater {
 
         loading.delete(this);
         this.ended = performance.now();
-        this.cost = error === null ? this.ended - this.began : 0;
+        this.durations = [this.durations[1], isUnavailable(error) ? 0 : this.ended - this.began];
         this.error = error;
         if (error === null) {
             this.loaded = Date.now();
@@ -137,7 +138,8 @@ export class Updater {
 
     /** Returns true if it is time for the next load. */
     get due() {
-        const cost = this.paced ? this.cost : 0;
+        /* Ignore a single slow load, which may have waited for a leader election. */
+        const cost = this.paced ? Math.min(...this.durations) : 0;
 
         return !loading.has(this) && performance.now() - this.ended >= (this.changed
             ? Math.max(SETTLE_MS, CHANGED_FACTOR * cost)

@@ -166,6 +166,10 @@ def test_deleting_a_selection_spares_the_rows_that_are_hidden() -> None:
     page.click('dialog button.primary')
     page.find('.tabs', 'Children 10')
     equal(read('children/list').json['children'], names[:10])
+    # The filter stays visible, although the list is now too short to need it.
+    page.see('No children match', '.child-list')
+    page.type('.child-list input[type=search]', Keys.DELETE)
+    page.find('.child-list .row', 'keep0')
 
 
 def test_usage_lists_an_identity_that_has_disconnected() -> None:

@@ -22,6 +22,8 @@ const began = performance.now();
 new MutationObserver(() => {
     window.delay ??= banner.hidden ? undefined : performance.now() - began;
 }).observe(banner, { attributes: true });"""
+ADVANCE_CLOCK = """const now = performance.now.bind(performance);
+performance.now = () => now() + 60000;"""
 # Reads a watch stream with a timeout of two seconds, while the watched znode
 # changes for longer than that. Then waits for the timeout.
 READ_STREAM = """const done = arguments[0];
@@ -147,6 +149,49 @@ def test_sizes_and_counts_of_children_follow() -> None:
     page.see('^1$', '.tree [title="/app/b"] .count')
 
 
+def test_updates_keep_the_focus_and_the_rows() -> None:
+    root('create', '-p', '/app/m')
+    page.click('.tree .row', 'app')
+    row = page.find('.tree [title="/app/m"]')
+    for selector, name in ('.rows input', 'a'), ('.head .bytes', 'b'):
+        control = page.find('.child-list ' + selector)
+        page.driver.execute_script('arguments[0].focus()', control)
+        root('create', '/app/' + name)
+        page.find('.child-list [title=%s]' % name)
+        page.find('.tree [title="/app/%s"]' % name)
+        equal(page.driver.switch_to.active_element, control)
+    # A click is lost if its row is replaced while the button is pressed.
+    equal(page.find('.tree [title="/app/m"]'), row)
+
+
+def test_one_slow_response_does_not_postpone_updates() -> None:
+    root('create', '-p', '/app/a')
+    page.open_node('/app')
+    page.find('.child-list [title=a]')
+    with page.delayed('response', 'v1/children/app?stat=&limit=10000',
+                      lambda: None):
+        page.driver.execute_script(ADVANCE_CLOCK)
+    root('set', '/app/a', 'x' * 77)
+    page.see('77 B', '.child-list .rows .bytes')
+
+
+def test_pages_do_not_show_the_data_of_the_previous_user() -> None:
+    root('subtree-acl', 'set', '/private', SHOP_ACL)
+    pages = (('sessions', 'sessions', 'digest:super'),
+             ('fences', 'fences', '/private'),
+             ('ensemble', 'load', 'Identities'))
+    page.log_in(SUPER)
+    for name, _, text in pages:
+        page.go(name)
+        page.see(text, 'main')
+    page.open_node('/zookeeper')
+    page.click('#login')
+    page.see('Log in', '#login')
+    for name, route, text in pages:
+        with page.delayed('response', 'v1/' + route, lambda: page.go(name)):
+            assert text not in page.text(), page.text()
+
+
 def test_the_acl_quota_and_history_tabs_follow() -> None:
     root('create', '/app')
     root('quota', 'set', '/app', '-N', '8')
@@ -191,6 +236,14 @@ def test_updates_do_not_extend_a_partial_list_in_the_tree() -> None:
             const { children } = tree.find("/wide");
             done([children.length, children.pop().path]);
         });"""), [301, '/wide/n399'])
+
+
+def test_a_long_list_of_children_shows_its_age() -> None:
+    paths = ['/wide'] + ['/wide/n%d' % i for i in range(1000)]
+    web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': path} for path in paths]))
+    page.open_node('/wide')
+    page.see(r'Updated \d+ seconds? ago', '.child-list .age')
 
 
 def test_the_usage_page_recovers_after_an_outage() -> None:
