@@ -234,8 +234,9 @@ def test_the_usage_page_sorts_and_truncates_many_children() -> None:
     page.find('#sort-subtrees-znodes:focus')
     equal(page.driver.execute_async_script("""const done = arguments[0];
         release(false);
-        requestIdleCallback(() => done([document.activeElement.id, requests
-            .find(({ url }) => url.includes("sort=data")).signal.aborted]));"""),
+        const { signal } = requests.find(({ url }) => /sort=data/.test(url));
+        requestIdleCallback(() =>
+            done([document.activeElement.id, signal.aborted]));"""),
           ['sort-subtrees-znodes', True])
     assert '/wide/n1400' in page.text(page.find('.subtrees tr:nth-child(2)'))
     page.click('.subtrees th button', 'Data')
