@@ -17,12 +17,28 @@
 #define SERVICE_USER "corral"
 #define USER_NAME_SIZE 64
 
-/* The directory itself and the files that the server writes. Other files, such
- * as myid, may belong to any user. */
-static const char *const patterns[] = {
-    "",           "/lock",       "/state.[01]",  "/end.record",    "/reserve",
-    "/log.next",  "/log.*.*",    "/checkpoint*", "/checkpoint*/*", "/history",
-    "/history/*", "/history/*/*"};
+/* The directory itself and the files that the server opens. Other files, such
+ * as myid, may belong to any user. The server replaces a checkpoint or a file
+ * of the history instead of modifying it. */
+static const struct {
+    const char *pattern;
+    bool is_written; /* Directories are always written. */
+} files[] = {
+    {"", true},
+    {"/lock", true},
+    {"/state.[01]", true},
+    {"/end.record", true},
+    {"/reserve", true},
+    {"/log.next", true},
+    {"/log.[0-9]*.*[0-9a-f]", true},
+    {"/checkpoint", false},
+    {"/checkpoint/*", false},
+    {"/checkpoint.[0-9]*/", false},
+    {"/checkpoint.[0-9]*/*", false},
+    {"/history", false},
+    {"/history/*", false},
+    {"/history/*/*", false},
+};
 
 static void format_user(uid_t uid, char name[USER_NAME_SIZE])
 {
@@ -39,19 +55,21 @@ static void format_user(uid_t uid, char name[USER_NAME_SIZE])
 
 /* Returns true if the server lacks access to the file. Root has access to every
  * file, so it judges on behalf of the directory's owner. */
-static bool is_denied(const char *path, const struct stat *file,
-                      const struct stat *dir)
+static bool is_denied(const char *path, bool is_written,
+                      const struct stat *file, const struct stat *dir)
 {
-    mode_t shared =
-        file->st_gid == dir->st_gid ? S_IRGRP | S_IWGRP : S_IROTH | S_IWOTH;
+    int needed = S_ISDIR(file->st_mode) ? R_OK | W_OK | X_OK
+                 : is_written           ? R_OK | W_OK
+                                        : R_OK;
+    /* R_OK, W_OK and X_OK have the values of the mode's bits for others. */
+    int granted = (int)(file->st_mode >> (file->st_uid == dir->st_uid   ? 6
+                                          : file->st_gid == dir->st_gid ? 3
+                                                                        : 0));
 
     if (geteuid() == 0) {
-        return dir->st_uid != 0 && file->st_uid != dir->st_uid &&
-               (file->st_mode & shared) != shared;
+        return dir->st_uid != 0 && (granted & needed) != needed;
     }
-    return access(path, R_OK | W_OK | (S_ISDIR(file->st_mode) ? X_OK : 0)) !=
-               0 &&
-           errno == EACCES;
+    return access(path, needed) != 0 && errno == EACCES;
 }
 
 /* Returns the first denied file, which the caller must free, or NULL. */
@@ -65,15 +83,17 @@ static char *find_denied(const char *dir, const struct stat *dir_status,
         buf_printf(&escaped, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "",
                    *at);
     }
-    for (size_t i = 0; i < ARRAY_SIZE(patterns) && denied == NULL; i++) {
-        char *pattern = text_printf("%s%s", buf_text(&escaped), patterns[i]);
+    for (size_t i = 0; i < ARRAY_SIZE(files) && denied == NULL; i++) {
+        char *pattern =
+            text_printf("%s%s", buf_text(&escaped), files[i].pattern);
         glob_t found = {0};
 
         /* --check-config runs before any thread is started. */
         (void)glob(pattern, 0, NULL, &found); // NOLINT(concurrency-mt-unsafe)
         for (size_t k = 0; k < found.gl_pathc && denied == NULL; k++) {
             if (stat(found.gl_pathv[k], status) == 0 &&
-                is_denied(found.gl_pathv[k], status, dir_status)) {
+                is_denied(found.gl_pathv[k], files[i].is_written, status,
+                          dir_status)) {
                 denied = mem_copy_text(found.gl_pathv[k]);
             }
         }
@@ -100,12 +120,10 @@ bool file_owners_check(const char *dir)
     format_user(geteuid() == 0 ? dir_status.st_uid : geteuid(), user);
     format_user(status.st_uid, owner);
     /* An ordinary user may be checking the file of another user's server. */
-    is_server = geteuid() != 0 &&
-                (dir_status.st_uid == geteuid() || dir_status.st_uid == 0 ||
-                 strcmp(user, SERVICE_USER) == 0);
+    is_server = geteuid() != 0 && (dir_status.st_uid == geteuid() ||
+                                   strcmp(user, SERVICE_USER) == 0);
     text = text_printf(
-        "user %s cannot read and write %s, which belongs to %s and has mode "
-        "%03o "
+        "user %s lacks access to %s, which belongs to %s and has mode %03o "
         "(if the server runs as %s, run 'chown -R %s %s' and check the mode)",
         user, denied, owner, (unsigned)status.st_mode & 0777U, user, user, dir);
     if (is_server) {

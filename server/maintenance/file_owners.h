@@ -5,9 +5,10 @@
 
 #include <stdbool.h>
 
-/* Reports the first of the server's files in dir that the server cannot read
- * and write. Returns false after an error. Logs only a warning if the server
- * probably runs as another user than this process. dir need not exist. */
+/* Reports the first of the server's files in dir that the server cannot use.
+ * Returns false if this process runs as the server's user, which is the owner
+ * of dir or the user "corral". Otherwise logs only a warning. dir need not
+ * exist. */
 bool file_owners_check(const char *dir);
 
 #endif

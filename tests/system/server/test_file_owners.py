@@ -40,18 +40,28 @@ def test_a_data_file_of_another_user_fails_the_check() -> None:
             assert '%s, which belongs to' % path in text, text
             equal(code, status)
 
-        expect(SERVER, 1, data)
+        expect(STRANGER, 0, data)  # The server may run as root.
         for path in data, *data.rglob('*'):
             os.chown(path, SERVER, SERVER)
-        (data / 'notes').touch(0o600)
+        for name in 'notes', 'checkpoint.tar', 'log.1.gz':
+            (data / name).touch(0o600)
+        base = data / 'checkpoint/base.1'
+        base.touch()
+        base.chmod(0o444)
         for user in SERVER, 0:
             code, text = check(user)
             assert code == 0 and 'belongs to' not in text, text
         expect(STRANGER, 0, data)
+        base.chmod(0o400)
+        expect(SERVER, 1, base)
         segment = min(data.glob('log.*.*'))
         os.chown(segment, 0, 0)
         expect(SERVER, 1, segment)
         expect(0, 0, segment)
+        os.chown(segment, 0, SERVER)
+        segment.chmod(0o660)
+        base.chmod(0o444)
+        equal(check(SERVER)[0], 0)
 
 
 if __name__ == '__main__':
