@@ -8,11 +8,9 @@
 
 #include "base/array_size.h"
 #include "base/check.h"
-#include "base/mem.h"
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "client-lib/net/hosts.h"
-#include "proto/address.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 
@@ -108,7 +106,6 @@ static void append_address(struct buf *out, const struct client_endpoint *end)
 struct member_line {
     uint64_t number;
     bool observer;
-    bool local; /* The peer host is a loopback or wildcard address. */
     /* Index 1 is for TLS clients, and equals index 0 if the line has no TLS
      * address. */
     struct client_endpoint endpoints[2];
@@ -157,7 +154,6 @@ static bool parse_next_server(const char **text, struct member_line *member)
                                    &line) == NULL;
         if (valid) {
             member->observer = line.observer;
-            member->local = address_host_is_local(line.host);
             member->endpoints[0] =
                 make_endpoint(line.host, line.client_host, line.client_port);
             member->endpoints[1] =
@@ -272,68 +268,46 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
     return members;
 }
 
-/* Finds a server's entry in a list such as "1=2181, 2=10.0.0.2:2181;2281", and
- * parses it into *line, which the caller must free. Returns the entry's value,
- * which is empty if the entry is missing or invalid. */
-static struct slice find_announced(const char *announced, uint64_t number,
-                                   struct server_line *line)
+/* Finds a server's entry in a list such as "1=2181, 2=2181;2281", and stores
+ * its plaintext and TLS ports. A missing or invalid port is 0. Returns false if
+ * both ports are 0. */
+static bool find_announced_ports(const char *announced, uint64_t number,
+                                 uint16_t ports[2])
 {
+    ports[0] = ports[1] = 0;
     for (struct slice rest = slice_from_text(announced); rest.len > 0;) {
         struct slice entry = slice_trim(parse_field(&rest, ','));
         uint64_t found;
 
         if (parse_uint(parse_field(&entry, '='), 10, INT64_MAX, &found) &&
             found == number) {
-            return server_line_parse_client_part(entry, line)
-                       ? entry
-                       : SLICE_LITERAL("");
+            (void)parse_port(parse_field(&entry, ';'), &ports[0]);
+            (void)parse_port(entry, &ports[1]);
         }
     }
-    return SLICE_LITERAL("");
+    return ports[0] != 0 || ports[1] != 0;
 }
 
-static bool is_local_host(const char *host)
-{
-    return host != NULL && address_host_is_local(host);
-}
-
-/* Appends the announced client address to a line that has none. The loopback
- * address of another machine would lead to the wrong server. */
-static void complete_line(struct slice text, const char *announced,
-                          struct buf *out)
-{
-    char *copy = text_copy(text);
-    const char *rest = copy;
-    struct server_line line = {0};
-    struct member_line member;
-
-    if (strchr(copy, ';') == NULL && parse_next_server(&rest, &member)) {
-        struct slice address = find_announced(announced, member.number, &line);
-
-        if (address.len > 0 &&
-            (member.local || !(is_local_host(line.client_host) ||
-                               is_local_host(line.tls_host)))) {
-            buf_append_text(out, ";");
-            buf_append(out, address);
-        }
-    }
-    server_line_deinit(&line);
-    mem_free(copy);
-}
-
-void members_add_client_addresses(const char *text, const char *announced,
-                                  uint64_t source, uint16_t port,
-                                  struct buf *out)
+void members_add_client_ports(const char *text, const char *announced,
+                              uint64_t source, uint16_t port, struct buf *out)
 {
     struct slice rest = slice_from_text(text), line;
-    struct server_line own = {0};
-    bool forwarded = find_announced(announced, source, &own).len > 0 &&
-                     own.client_port != port && own.tls_port != port;
+    uint16_t ports[2];
+    bool forwarded = find_announced_ports(announced, source, ports) &&
+                     ports[0] != port && ports[1] != port;
 
-    server_line_deinit(&own);
     while (text_next_line(&rest, &line)) {
+        uint64_t number;
+
         buf_append(out, line);
-        complete_line(line, forwarded ? "" : announced, out);
+        if (!forwarded && slice_starts_with(line, SLICE_LITERAL("server.")) &&
+            memchr(line.ptr, ';', line.len) == NULL &&
+            members_text_consume_number(&line, INT64_MAX, &number) &&
+            find_announced_ports(announced, number, ports)) {
+            /* A precision of 0 prints nothing for the value 0. */
+            buf_printf(out, ";%.0u%s%.0u", (unsigned)ports[0],
+                       ports[1] != 0 ? ";" : "", (unsigned)ports[1]);
+        }
         buf_append_text(out, "\n");
     }
 }

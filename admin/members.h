@@ -33,13 +33,13 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
 /* Returns true if the connect string has at least one address per member. */
 bool members_are_listed(const char *text, const char *given);
 /* Appends the membership text to out, and completes the lines that have no
- * client port. `announced` is the field client_addresses from the health report
- * of the server with the ID `source`, which was reached at `port`. If that
- * server has announced a different port for itself, the ports are forwarded, so
- * the text is left unchanged. */
-void members_add_client_addresses(const char *text, const char *announced,
-                                  uint64_t source, uint16_t port,
-                                  struct buf *out);
+ * client port. `announced` is the field client_ports from the health report of
+ * the server with the ID `source`, which was reached at `port`. If that server
+ * has announced a different port for itself, the ports are forwarded, so the
+ * text is left unchanged. The hosts never change, because commands send
+ * credentials to them and verify certificates against them. */
+void members_add_client_ports(const char *text, const char *announced,
+                              uint64_t source, uint16_t port, struct buf *out);
 /* Returns the server ID of the member whose client address is "host:port", or 0
  * if it cannot be determined. */
 uint64_t members_find_server_id(const char *text, const char *address);

@@ -101,8 +101,9 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
         lineage_decode(pb_get_optional_bytes(in->has_lineage, &in->lineage));
     hello->zookeeper_committed =
         zxid_make(in->committed_epoch, in->committed_counter);
-    hello->client_address =
-        pb_get_optional_bytes(in->has_client_address, &in->client_address);
+    hello->client_port =
+        in->client_port <= UINT16_MAX ? (uint16_t)in->client_port : 0;
+    hello->tls_port = in->tls_port <= UINT16_MAX ? (uint16_t)in->tls_port : 0;
     return 0;
 }
 
@@ -154,12 +155,12 @@ void hello_encode(const struct hello *hello, struct buf *out)
             HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
             HELLO_SIZE_MAX;
     }
-    if (to.has_refused == 0 && hello->client_address.len > 0) {
-        pb_set_optional_bytes(&to.has_client_address, &to.client_address,
-                              hello->client_address);
-        to.has_client_address =
-            HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
-            HELLO_SIZE_MAX;
+    to.client_port = hello->client_port;
+    to.tls_port = hello->tls_port;
+    to.has_client_port = to.has_refused == 0 && to.client_port != 0;
+    to.has_tls_port = to.has_refused == 0 && to.tls_port != 0;
+    if (HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) > HELLO_SIZE_MAX) {
+        to.has_client_port = to.has_tls_port = false;
     }
     CHECK(validate_hello(&to) == 0);
     (void)buf_extend(out, LENGTH_SIZE + HELLO_SIZE_MIN);

@@ -69,9 +69,9 @@ struct hello {
     /* The last zxid that a fresh import knows ZooKeeper to have committed, or
      * 0. The encoder omits this field if the frame has no space left. */
     uint64_t zookeeper_committed;
-    /* Where the sender accepts clients (see peer.proto). ptr is NULL if it is
-     * not included. The encoder omits it if the frame has no space left. */
-    struct slice client_address;
+    /* The sender's clientPort and secureClientPort, or 0. The encoder omits
+     * these fields if the frame has no space left. */
+    uint16_t client_port, tls_port;
 };
 
 /* Decodes a hello from a frame without its length prefix. The slices point into

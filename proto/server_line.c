@@ -273,20 +273,3 @@ bool server_line_host_is_specific(const struct server_line *line)
            !slice_equal_text(host, "::") &&
            !slice_equal_text(host, SERVER_LINE_UNKNOWN_HOST);
 }
-
-bool server_line_parse_client_part(struct slice text, struct server_line *line)
-{
-    struct buf whole = {0};
-    bool valid = text.len > 0;
-
-    /* The parser skips white space, which must not reach a line of output. */
-    for (size_t i = 0; i < text.len; i++) {
-        valid &= text.ptr[i] > ' ' && text.ptr[i] != ',';
-    }
-    buf_append_text(&whole, SERVER_LINE_UNKNOWN_HOST ":1:2;");
-    buf_append(&whole, text);
-    valid &= server_line_parse_with(buf_bytes(&whole), SERVER_LINE_TLS, line) ==
-             NULL;
-    buf_deinit(&whole);
-    return valid;
-}

@@ -47,10 +47,6 @@ const char *server_line_parse(struct slice text, struct server_line *line);
 /* Like server_line_parse(), with a mask of the flags above. */
 const char *server_line_parse_with(struct slice text, unsigned flags,
                                    struct server_line *line);
-/* Parses only the part after the first semicolon, with SERVER_LINE_TLS. Returns
- * true if that part is valid. The caller must call server_line_deinit() in
- * either case. */
-bool server_line_parse_client_part(struct slice text, struct server_line *line);
 void server_line_deinit(struct server_line *line);
 void server_lines_free(struct server_line *lines, size_t count);
 /* Returns the line with the given ID, or NULL. */

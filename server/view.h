@@ -58,9 +58,7 @@ struct net_peer_info {
     /* The source address of the server's quorum link if it replicates from this
      * server without being a member, and otherwise "". */
     char non_member_address[64];
-    /* The client address that the server last announced, or NULL. It is valid
-     * until the end of the wake-up. */
-    const char *client_address;
+    uint16_t client_port, tls_port;    /* as the server last announced, or 0 */
     uint64_t unsent[PEER_LINKS_COUNT]; /* bytes queued on each link */
     uint64_t bytes_in, bytes_out, connects, refused;
     enum peer_mismatch mismatch; /* the cause of a recent refusal */

@@ -415,9 +415,9 @@ static bool update_known_membership(const struct servers *servers, char **known)
     return true;
 }
 
-/* Adds the client addresses that the servers have announced to the lines of
- * *located, which is the membership `known` with the addresses found so far.
- * Returns true if any address was added. */
+/* Adds the client ports that the servers have announced to the lines of
+ * *located, which is the membership `known` with the ports found so far.
+ * Returns true if any port was added. */
 static bool locate_members(const struct servers *servers, const char *hosts,
                            const char *known, char **located)
 {
@@ -429,13 +429,13 @@ static bool locate_members(const struct servers *servers, const char *hosts,
     }
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
-        const char *announced = server->state.report.client_addresses;
+        const char *announced = server->state.report.client_ports;
         struct buf text = {0};
 
         if (announced[0] != '\0' && server->members != NULL &&
             members_share_server(server->members, known)) {
-            members_add_client_addresses(
-                *located, announced, server->state.number, server->port, &text);
+            members_add_client_ports(*located, announced, server->state.number,
+                                     server->port, &text);
             mem_free(*located);
             *located = text_copy(buf_bytes(&text));
             buf_deinit(&text);
@@ -502,7 +502,7 @@ static bool read_membership_znode(const struct server_access *access,
 }
 
 /* Queries all members, and repeats the discovery whenever a server reports a
- * newer membership or another client address. */
+ * newer membership or another client port. */
 static int discover_and_query_servers(const struct server_access *access,
                                       const struct secure *secure,
                                       const char *members,
@@ -511,7 +511,7 @@ static int discover_and_query_servers(const struct server_access *access,
     const char *hosts = access->client.hosts;
     char *known = mem_copy_text(members == NULL ? "" : members);
     bool by_name = known[0] == '\0';
-    char *located = NULL; /* `known` with the announced client addresses */
+    char *located = NULL; /* `known` with the announced client ports */
     struct servers named = {0};
     bool learned = true;
     size_t count = 0;

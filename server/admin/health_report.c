@@ -72,8 +72,8 @@ static void fill_non_members(const struct admin_job *job,
     move_list(&list, report->non_member_list, sizeof(report->non_member_list));
 }
 
-static void fill_client_addresses(const struct admin_job *job,
-                                  struct health_report *report)
+static void fill_client_ports(const struct admin_job *job,
+                              struct health_report *report)
 {
     struct net_peer_info peer;
     struct buf list = {0};
@@ -84,17 +84,16 @@ static void fill_client_addresses(const struct admin_job *job,
                 ? membership_find(job->view.membership, peer.id)
                 : NULL;
 
-        /* Omit an entry that does not fit, because a part could be valid. */
-        if (line != NULL && line->client_port == 0 &&
-            peer.client_address != NULL &&
-            list.len + strlen(peer.client_address) + sizeof(", 255=") <=
-                sizeof(report->client_addresses)) {
-            buf_printf(&list, "%s%" PRIu64 "=%s", list.len > 0 ? ", " : "",
-                       server_number(peer.id), peer.client_address);
+        if (line == NULL || line->client_port != 0 ||
+            (peer.client_port == 0 && peer.tls_port == 0)) {
+            continue;
         }
+        /* A precision of 0 prints nothing for the value 0. */
+        buf_printf(&list, "%s%" PRIu64 "=%.0u%s%.0u", list.len > 0 ? ", " : "",
+                   server_number(peer.id), (unsigned)peer.client_port,
+                   peer.tls_port != 0 ? ";" : "", (unsigned)peer.tls_port);
     }
-    move_list(&list, report->client_addresses,
-              sizeof(report->client_addresses));
+    move_list(&list, report->client_ports, sizeof(report->client_ports));
 }
 
 /* Returns the number of members that are not connected to this server. A leader
@@ -132,7 +131,7 @@ static void fill_links(const struct admin_job *job,
 
     report->members_absent = (int64_t)count_absent_members(job, server);
     fill_non_members(job, report);
-    fill_client_addresses(job, report);
+    fill_client_ports(job, report);
     list_mismatches(job, PEER_MISMATCH_SECRET, report->auth_mismatch_servers);
     list_mismatches(job, PEER_MISMATCH_PORTS, report->port_mismatch_servers);
     list_mismatches(job, PEER_MISMATCH_VERSION,

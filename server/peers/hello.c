@@ -39,8 +39,8 @@ static struct hello build_hello(const struct peer_conn *conn, uint64_t receiver)
     hello.zookeeper_committed =
         hello.lineage.fresh ? net->zookeeper_committed : 0;
     hello.address = buf_bytes(&net->own_address);
-    hello.client_address =
-        slice_from_text(net->members[net->self].client_address);
+    hello.client_port = net->members[net->self].client_port;
+    hello.tls_port = net->members[net->self].tls_port;
     hello.operator_digest = loop_operator_digest(net->loop);
     if (!conn->accepted && conn->member != SIZE_MAX) {
         hello.called = slice_from_text(net->members[conn->member].line.host);
@@ -209,18 +209,12 @@ static void save_operator_digest(struct peer_conn *conn,
     }
 }
 
-/* Saves the address at which 'corral status' can query the member. */
-static void save_client_address(struct peer_member *member,
-                                const struct hello *hello)
+/* Saves the ports at which 'corral status' can query the member. */
+static void save_client_ports(struct peer_member *member,
+                              const struct hello *hello)
 {
-    struct server_line line = {0};
-
-    mem_free(member->client_address);
-    member->client_address =
-        server_line_parse_client_part(hello->client_address, &line)
-            ? text_copy(hello->client_address)
-            : NULL;
-    server_line_deinit(&line);
+    member->client_port = hello->client_port;
+    member->tls_port = hello->tls_port;
 }
 
 /* Returns true if the certificate matches the member's host. Until this server
@@ -356,7 +350,7 @@ static void handle_incoming_hello(struct peer_conn *conn,
     if (refusal == NULL) {
         peer_table_save_announced(&net->members[member], hello->address,
                                   &conn->at);
-        save_client_address(&net->members[member], hello);
+        save_client_ports(&net->members[member], hello);
         peer_zookeeper_note_committed(net, hello->zookeeper_committed);
     }
     if (refusal == NULL &&
@@ -447,7 +441,7 @@ static void handle_hello_reply(struct peer_conn *conn,
     member->mismatch = PEER_MISMATCH_NONE;
     conn->version = hello_common_version(&ours, hello);
     peer_table_save_announced(member, hello->address, &conn->at);
-    save_client_address(member, hello);
+    save_client_ports(member, hello);
     peer_zookeeper_note_committed(conn->net, hello->zookeeper_committed);
     save_operator_digest(conn, hello);
     peer_link_set_events(conn, false, false);

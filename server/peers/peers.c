@@ -653,7 +653,8 @@ bool net_peer_info(const struct net_peer *net, size_t member_index,
         }
     }
     memcpy(info->address, member->address, sizeof(info->address));
-    info->client_address = member->client_address;
+    info->client_port = member->client_port;
+    info->tls_port = member->tls_port;
     info->bytes_in = member->bytes_in;
     info->bytes_out = member->bytes_out;
     info->connects = member->connects;

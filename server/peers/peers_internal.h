@@ -246,9 +246,9 @@ struct peer_member {
      * after a failed connection, `replaced` holds the previous address. Either
      * host can be NULL. */
     struct server_line announced, replaced;
-    /* The client address in the server's last hello, or NULL. The entry of this
-     * server holds the address that it announces. */
-    char *client_address;
+    /* The client ports in the server's last hello, or 0. The entry of this
+     * server holds the ports that it announces. */
+    uint16_t client_port, tls_port;
     bool runs_corral; /* the server has sent a hello to this process */
     bool foreign;     /* the server's data belongs to a different ensemble */
     struct peer_zookeeper zookeeper;

@@ -52,39 +52,14 @@ static void set_server_line(struct peer_member *member,
     }
 }
 
-static void append_listener(const char *host, uint16_t port, struct buf *out)
-{
-    buf_append_text(out, out->len > 0 ? ";" : "");
-    if (host != NULL && !config_is_wildcard_address(host)) {
-        buf_printf(out, strchr(host, ':') != NULL ? "[%s]:" : "%s:", host);
-    }
-    buf_printf(out, "%u", (unsigned)port);
-}
-
-/* Returns the client address for the hello, which the caller must free. */
-static char *format_client_address(const struct config *config)
-{
-    struct buf text = {0};
-    char *address;
-
-    if (config->client_port_given || config->secure_port == 0) {
-        append_listener(config->client_address, config->client_port, &text);
-    }
-    if (config->secure_port != 0) {
-        append_listener(config->secure_address, config->secure_port, &text);
-    }
-    address = text_copy(buf_bytes(&text));
-    buf_deinit(&text);
-    return address;
-}
-
 static void update_own_address(struct net_peer *net)
 {
     const struct server_line *line = &net->members[net->self].line;
     struct server_line ours = *line;
 
-    mem_free(net->members[net->self].client_address);
-    net->members[net->self].client_address = format_client_address(net->config);
+    net->members[net->self].client_port =
+        net->config->client_port_given ? net->config->client_port : 0;
+    net->members[net->self].tls_port = net->config->secure_port;
     ours.client_port = 0;
     buf_clear(&net->own_address);
     server_line_print(&ours, "", &net->own_address);
@@ -136,7 +111,6 @@ void peer_table_init(struct net_peer *net)
 
 static void free_entry(struct peer_member *member)
 {
-    mem_free(member->client_address);
     peer_dial_stop(&member->dial);
     peer_zookeeper_stop_poll(member);
     for (int link = 0; link < PEER_LINKS_COUNT; link++) {

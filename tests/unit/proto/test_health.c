@@ -54,10 +54,10 @@ Test(health_report, a_missing_number_differs_from_zero)
     cr_expect_eq(report.data_complete, HEALTH_UNKNOWN);
 }
 
-#define FOR_TRUSTED                                                     \
-    "connections_full connected_voters synced_voters client_addresses " \
-    "learner_lag_ms "                                                   \
-    "lag_limit_ms disputed_servers corrupt_servers non_member_list "
+#define FOR_TRUSTED                                                 \
+    "connections_full connected_voters synced_voters client_ports " \
+    "learner_lag_ms lag_limit_ms disputed_servers corrupt_servers " \
+    "non_member_list "
 
 Test(health_report, each_audience_sees_only_its_fields)
 {

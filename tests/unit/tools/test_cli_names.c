@@ -180,21 +180,23 @@ Test(cli_members, missing_client_ports_are_taken_from_the_connect_string)
     expect_clients("", "a:2181/app", false, "a:2181/app");
 }
 
-Test(cli_names, announced_addresses_complete_the_lines_without_a_client_port)
+Test(cli_members, announced_ports_complete_the_lines_without_a_client_port)
 {
     static const char members[] =
         "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2;7\n";
     static const char *const cases[][2] = {
-        {"1=5, 2=x:6;8, 3=9",
-         "server.1=a:1:2;5\nserver.2=b:1:2;x:6;8\nserver.3=c:1:2;7\n"},
+        {"1=5, 2=6;8, 3=9",
+         "server.1=a:1:2;5\nserver.2=b:1:2;6;8\nserver.3=c:1:2;7\n"},
         {"1=4, 2=6", members}, /* Port 5 is forwarded to port 4. */
-        {"2=127.0.0.1:6", members},
+        {"2=;8", "server.1=a:1:2\nserver.2=b:1:2;;8\nserver.3=c:1:2;7\n"},
+        {"2=x:6", members},
+        {"2=65536", members},
         {"2=b 6, x, 1=", members}};
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct buf out = {0};
 
-        members_add_client_addresses(members, cases[i][0], 1, 5, &out);
+        members_add_client_ports(members, cases[i][0], 1, 5, &out);
         cr_expect_str_eq(buf_text(&out), cases[i][1]);
         buf_deinit(&out);
     }
