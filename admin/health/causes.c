@@ -93,11 +93,11 @@ static bool waits_with_ignored_edit(const struct server_state *state)
            state->report.voters_differ[0] != '\0' && !state->has_foreign_peers;
 }
 
-/* Returns true if the server sees no quorum although a quorum exists. */
+/* Returns true if the server sees no quorum although a quorum may exist. */
 static bool is_isolated(const struct servers *servers,
                         const struct server_state *state)
 {
-    bool has_quorum = false;
+    bool has_quorum = servers->quorum_unknown;
 
     for (size_t i = 0; i < servers->count; i++) {
         has_quorum |= state_is_in_quorum(&servers->items[i].state);
@@ -167,6 +167,9 @@ static enum finding_code classify_wait(const struct servers *servers,
     }
     if (state->has_foreign_peers) {
         return FINDING_FOREIGN_DATA;
+    }
+    if (isolated && servers->quorum_unknown) {
+        return FINDING_WAITING; /* The TLS failures must be resolved first. */
     }
     if (waits_with_ignored_edit(state)) {
         return isolated ? FINDING_ISOLATED_WITH_IGNORED_EDIT

@@ -153,6 +153,7 @@ static bool is_reliable(const struct server_state *state,
 {
     return !failover_lacks_unnamed_links(state, verdict, members) &&
            state->report.disk_low <= 0 && !state->report.disk_hangs &&
+           !state->report.tree_corrupt &&
            state->report.quorum_crl_expired <= 0 &&
            (!state->certificate_ended ||
             state->report.quorum_certificate_ended == 0);

@@ -2,6 +2,7 @@
 #include "admin/health/rules.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "admin/health/causes.h"
 #include "admin/health/failover.h"
@@ -94,6 +95,25 @@ bool rules_is_stray_standalone(const struct servers *servers,
            !state->report.competing_leader;
 }
 
+/* Returns true if this server and another one both run standalone. A shared
+ * cluster ID shows that one server is listed at two addresses. */
+static bool is_one_of_several_standalone(const struct servers *servers,
+                                         const struct server_state *state)
+{
+    const char *id = state->report.data_cluster_id;
+    bool found = false;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server_state *other = &servers->items[i].state;
+
+        found |=
+            other != state && other->role == SERVER_ROLE_STANDALONE &&
+            (id[0] == '\0' || strcmp(id, other->report.data_cluster_id) != 0);
+    }
+    return found && state->role == SERVER_ROLE_STANDALONE &&
+           !state->report.competing_leader;
+}
+
 static bool is_newcomer(const struct servers *servers,
                         const struct server_state *state)
 {
@@ -108,11 +128,16 @@ static bool is_newcomer(const struct servers *servers,
 static void check_membership(const struct servers *servers,
                              struct server_state *state)
 {
-    add_if(state, rules_is_stray_standalone(servers, state),
+    add_if(state,
+           rules_is_stray_standalone(servers, state) ||
+               is_one_of_several_standalone(servers, state),
            FINDING_STRAY_STANDALONE);
     add_if(state,
            is_newcomer(servers, state) && state->role != SERVER_ROLE_NONE,
            FINDING_NOT_A_MEMBER);
+    add_if(state,
+           state->report.clients_loopback_only && state_serves_as_voter(state),
+           FINDING_LOOPBACK_ONLY);
     add_if(state, state->report.competing_leader, FINDING_SPLIT_BRAIN);
     add_if(state, state->role == SERVER_ROLE_LEADER && state != servers->leader,
            FINDING_STALE_LEADER);
@@ -200,9 +225,7 @@ static void check_archive(const struct servers *servers,
 {
     add_if_reported(state, state->report.archive_failure,
                     FINDING_ARCHIVE_FAILS);
-    add_if(state,
-           state->findings.count == 0 &&
-               state->report.archive_lost_time > servers->backup_time,
+    add_if(state, state->report.archive_lost_time > servers->backup_time,
            FINDING_ARCHIVE_GAP);
 }
 
@@ -443,16 +466,6 @@ static void check_absent_members(const struct servers *servers,
     }
 }
 
-static void check_loopback(const struct servers *servers,
-                           struct server_state *state)
-{
-    (void)servers;
-    add_if(state,
-           state->findings.count == 0 && state->report.clients_loopback_only &&
-               state_serves_as_voter(state),
-           FINDING_LOOPBACK_ONLY);
-}
-
 /* findings.def determines the priority of the findings. This order matters only
  * to the last rules, which add a symptom unless it is already explained. */
 static void (*const rules[])(const struct servers *, struct server_state *) = {
@@ -473,7 +486,6 @@ static void (*const rules[])(const struct servers *, struct server_state *) = {
     check_absent_members,
     check_archive,
     causes_check_refused_version,
-    check_loopback,
     replacement_check,
 };
 

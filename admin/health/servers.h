@@ -25,8 +25,7 @@ struct failover {
      * leader does not report this number, the number of servers that replied as
      * leader or follower. */
     size_t voters_up;
-    struct server_ids
-        up; /* the IDs of those voters, as far as they are known */
+    struct server_ids up; /* the known IDs of those voters */
     /* How many voters can be stopped, whichever they are, while the ensemble
      * keeps accepting writes. HEALTH_UNKNOWN if the leader did not reply or the
      * replies do not show the quorum. */
@@ -46,8 +45,7 @@ enum replacement_stage {
 
 enum verdict_state {
     VERDICT_HEALTHY,
-    VERDICT_INCOMPLETE, /* No problem is known, but some members are unchecked.
-                         */
+    VERDICT_INCOMPLETE, /* Some members were not checked. */
     VERDICT_DEGRADED,
     VERDICT_SPLIT_BRAIN,
     VERDICT_UNKNOWN, /* A quorum may exist among servers that refuse TLS. */

@@ -79,8 +79,7 @@ struct server_state {
     /* True if the server replied to the srvr command, from which the following
      * fields are parsed. */
     bool answered;
-    bool
-        runs_zookeeper; /* True if the server has replied, but is not Corral. */
+    bool runs_zookeeper; /* The server has replied, but is not Corral. */
     enum server_role role;
     char role_name[16]; /* the role as reported, for output only */
     char version[64];   /* the release, without ZooKeeper's commit hash */

@@ -118,10 +118,23 @@ static void describe_replacement(enum replacement_stage stage,
     }
 }
 
-static void describe_tolerance(const struct failover *failover,
+/* Returns true if every voter that the leader counts has reported its own
+ * health. The leader cannot see faults such as an expired certificate. */
+static bool are_voters_checked(const struct servers *servers)
+{
+    size_t checked = 0;
+
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
+        checked += state_serves_as_voter(&servers->items[i].state);
+    }
+    return servers->missing == 0 && checked >= servers->failover.voters_up;
+}
+
+static void describe_tolerance(const struct servers *servers,
                                enum verdict_state state,
                                struct verdict *verdict)
 {
+    const struct failover *failover = &servers->failover;
     int64_t spare = failover->tolerated_failures;
     bool some_down = failover->voters_up < failover->voters;
     const char *plural = spare == 1 ? "" : "s";
@@ -131,15 +144,22 @@ static void describe_tolerance(const struct failover *failover,
         (void)snprintf(tolerance, sizeof(tolerance),
                        "but cannot tolerate %s failure",
                        some_down ? "another" : "a");
-        add_note(verdict, VERDICT_WARNING,
-                 "Stopping a voter now can cause an outage.");
     } else {
         (void)snprintf(tolerance, sizeof(tolerance),
                        "and can tolerate %" PRId64 "%s failure%s", spare,
                        some_down ? " more" : "", plural);
+    }
+    if (spare == 0) {
+        add_note(verdict, VERDICT_WARNING,
+                 "Stopping a voter now can cause an outage.");
+    } else if (are_voters_checked(servers)) {
         add_note(verdict, VERDICT_OK,
                  "You can stop %" PRId64 " voter%s without an outage.", spare,
                  plural);
+    } else {
+        add_note(verdict, VERDICT_WARNING,
+                 "Check all voters before you stop one, because an unchecked "
+                 "voter may be unable to take over.");
     }
     summarize(verdict, some_down ? VERDICT_DEGRADED : state,
               "the ensemble is available %s (%zu of %zu voters are up).",
@@ -201,7 +221,7 @@ static void describe_service(const struct servers *servers,
             "the ensemble is available, but its fault tolerance is unknown.");
         raise_severity(verdict, VERDICT_WARNING);
     } else {
-        describe_tolerance(failover, state, verdict);
+        describe_tolerance(servers, state, verdict);
     }
 }
 

@@ -6,6 +6,7 @@ maps a server ID to the values that differ from those of a healthy server. Its
 keys are fields of hlth, lines of srvr and mntr, or one of the following:
 
     down        nothing listens on the client port
+    tls         the client port accepts only TLS
     zookeeper   the server runs ZooKeeper
     lines       the text that follows the server.N lines
 
@@ -27,6 +28,7 @@ Condition = Dict[int, Values]
 CORRAL = '3.10.0-corral-0.7.0'
 ZOOKEEPER = '3.9.3-c26634f34490bb0ea7a09cc51e05ede3b4e320ee'
 NOT_SERVING = 'This ZooKeeper instance is not currently serving requests\n'
+TLS_ALERT = bytes.fromhex('15030300020228')  # handshake_failure
 HEALTHY: Values = dict(
     Mode='follower', Zxid='0x200010000', Connections=1, disk_free_bytes=10**10,
     disk_low=0, disk_slow=0, disk_hangs=0, disk_sync_latency_ms=1,
@@ -154,6 +156,10 @@ SCENARIOS: Dict[str, Condition] = {
     'only copy': {1: waits('only_copy'), 2: waits('quorum_data_lost'),
                   3: DOWN},
     'one server': {1: STANDALONE},
+    'hidden quorum': {1: dict(tls=True), 2: waits('quorum_data_lost'),
+                      3: dict(tls=True)},
+    'loopback and gap': {2: dict(clients_loopback_only=1, archive_lost_time=5,
+                                 sync_ms=600)},
     'one full server': {1: {**STANDALONE, 'memory_low': 1}},
     'ZooKeeper': {1: {**STANDALONE, **ON_ZOOKEEPER}},
     'hidden members': {1: dict(lines=None, connected_voters=None,
@@ -272,8 +278,11 @@ class MockEnsemble(contextlib.ExitStack):
             except OSError:
                 return
             with connection, contextlib.suppress(ConnectionError):
-                word = connection.recv(100)[:4]
-                if word.isalpha():
+                word = connection.recv(4096)[:4]
+                if 'tls' in self.values[number]:
+                    if word[:1] == b'\x16':
+                        connection.sendall(TLS_ALERT)
+                elif word.isalpha():
                     connection.sendall(self._reply(number, word).encode())
                 else:
                     deny_requests(connection)

@@ -103,6 +103,16 @@ def test_no_finding_recommends_a_new_ensemble_while_a_quorum_exists(
         if not name.startswith('no quorum'):
             mocks.set(combine(condition, CONDITIONS['isolated, data lost']))
             assert '--new-ensemble' not in mocks.status('--json')[1], name
+    mocks.set(SCENARIOS['hidden quorum'])
+    assert '--new-ensemble' not in mocks.status('--json')[1]
+
+
+def test_only_checked_and_reliable_voters_permit_a_stop(
+        mocks: MockEnsemble) -> None:
+    for condition in (SCENARIOS['hidden members'], CONDITIONS['wrong port'],
+                      CONDITIONS['corrupt']):
+        mocks.set(condition)
+        assert 'You can stop' not in mocks.status()[1], condition
 
 
 def test_each_fault_of_a_server_is_shown_with_its_own_advice(

@@ -13,6 +13,7 @@ from harness import apache_server, named_tests
 from harness.certificates import Authority, openssl, validity
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.processes import capture
 from harness.programs import CORRALD, SHIM
@@ -68,6 +69,27 @@ def test_status_succeeds_when_client_ports_differ_between_hosts() -> None:
         for index, member in enumerate(ensemble.servers):
             member.host = '127.0.0.%d' % (index + 1)
         check_rolling_restart(ensemble)
+
+
+def test_status_contacts_only_the_hosts_in_the_server_lines() -> None:
+    with Ensemble(config=SMALL) as ensemble:
+        asked, other, apart = ensemble.servers
+        apart.config += 'clientPortAddress=127.0.0.9\n'
+        for member in ensemble.servers:
+            member.start()
+        found, = Cli(asked.hosts).json('status', '--wait', '50s')
+        equal([server['server'] for server in found['servers']],
+              [asked.hosts, other.hosts])
+        equal(found['verdict']['state'], 'incomplete')
+
+
+def test_several_standalone_servers_are_not_healthy() -> None:
+    with CorralServer() as one, CorralServer() as two:
+        assert 'with data separate' in degraded_report(one.hosts + ',' +
+                                                       two.hosts)
+        one.corral('create', '/a')
+        alias = one.hosts.replace('127.0.0.1', 'localhost')
+        assert 'Healthy' in Cli(one.hosts + ',' + alias)('status')
 
 
 def test_status_gives_the_same_verdict_through_voters_and_observers() -> None:
