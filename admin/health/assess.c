@@ -64,24 +64,17 @@ static bool are_writes_refused(const struct servers *servers)
     int64_t full = 0;
 
     for (size_t i = 0; i < servers->count; i++) {
-        enum server_role role = servers->items[i].state.role;
+        const struct server_state *state = &servers->items[i].state;
+        bool leads = state == leader || state->role == SERVER_ROLE_STANDALONE;
+        bool follows = state->role == SERVER_ROLE_FOLLOWER;
 
-        if (servers->items[i].state.report.memory_low &&
-            (&servers->items[i].state == leader ||
-             role == SERVER_ROLE_FOLLOWER || role == SERVER_ROLE_STANDALONE)) {
+        if ((state->report.memory_low && (leads || follows)) ||
+            (state->report.disk_low > 0 && leads)) {
             return true;
         }
-        if (servers->items[i].state.report.disk_low <= 0) {
-            continue;
-        }
-        if (&servers->items[i].state == leader ||
-            role == SERVER_ROLE_STANDALONE) {
-            return true;
-        }
-        if (leader != NULL && role == SERVER_ROLE_FOLLOWER) {
+        if (state->report.disk_low > 0 && follows && leader != NULL) {
             full++;
-            full_bits |= members_vote_bit(&leader->votes,
-                                          servers->items[i].state.number);
+            full_bits |= members_vote_bit(&leader->votes, state->number);
         }
     }
     return leader != NULL && full > 0 &&
@@ -156,6 +149,7 @@ static void derive_facts(struct servers *servers)
             measure_lag(servers, state);
             servers->serves |= state_is_serving(state) && !report->tree_corrupt;
         }
+        servers->replies += state->answered;
         servers->limits_open |= report->limits_open;
         servers->root_open |= report->root_open;
         if (report->backup_time > servers->backup_time) {

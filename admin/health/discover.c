@@ -585,46 +585,37 @@ int servers_query_status(const struct server_access *access,
     return err;
 }
 
-/* Returns the state of one server, or a zeroed state after an error. */
-static struct server_state query_one_server(const struct server_access *access,
-                                            const char *address)
+/* Queries only the servers in hosts. The result is empty after an error. The
+ * caller must call servers_deinit(). */
+static struct servers query_listed_servers(const struct server_access *access,
+                                           const char *hosts)
 {
-    struct servers none = {0}, found;
-    struct server_state state = {0};
+    struct servers none = {0}, found = {0};
     struct secure *secure;
     const char *why;
 
-    if (secure_create(&access->client, &secure) != CORRAL_OK) {
-        return state;
+    if (secure_create(&access->client, &secure) == CORRAL_OK) {
+        (void)query_hosts(hosts, secure, access, &none, &found, &why);
+        secure_release(secure);
     }
-    if (query_hosts(address, secure, access, &none, &found, &why) == 0) {
-        state = found.items[0].state;
-    }
-    servers_deinit(&found);
-    secure_release(secure);
-    return state;
+    return found;
 }
 
 uint64_t servers_query_number(const struct server_access *access,
                               const char *address)
 {
-    return query_one_server(access, address).number;
+    struct servers found = query_listed_servers(access, address);
+    uint64_t number = found.count > 0 ? found.items[0].state.number : 0;
+
+    servers_deinit(&found);
+    return number;
 }
 
 void servers_query_lock_wait(const struct server_access *access,
                              struct buf *text)
 {
-    struct servers none = {0}, found;
-    struct secure *secure;
-    const char *why;
+    struct servers found = query_listed_servers(access, access->client.hosts);
 
-    if (secure_create(&access->client, &secure) != CORRAL_OK) {
-        return;
-    }
-    if (query_hosts(access->client.hosts, secure, access, &none, &found,
-                    &why) == 0) {
-        recovery_describe_lock_wait(&found, text);
-    }
+    recovery_describe_lock_wait(&found, text);
     servers_deinit(&found);
-    secure_release(secure);
 }

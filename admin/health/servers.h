@@ -75,6 +75,7 @@ struct servers {
     size_t voters;
     /* The following fields are set by health_assess(). */
     const struct server_state *leader; /* points into items, or is NULL */
+    size_t replies;                    /* the number of servers that replied */
     /* a lower bound for the number of members that were not queried */
     size_t missing;
     struct failover failover;

@@ -57,10 +57,9 @@ static void parse_history_fields(struct server_history *history,
     const char *gap = hlth;
     char *rest;
 
-    copy_token(health_find_value(hlth, "history\t"), "\r\n", history->state,
-               sizeof(history->state));
-    copy_token(health_find_value(hlth, "history_reason\t"), "\r\n",
-               history->reason, sizeof(history->reason));
+    health_find_text(hlth, "history\t", history->state, sizeof(history->state));
+    health_find_text(hlth, "history_reason\t", history->reason,
+                     sizeof(history->reason));
     history->bytes = health_find_number(hlth, "history_bytes\t");
     history->bytes_max = health_find_number(hlth, "history_max_bytes\t");
     history->since = HEALTH_UNKNOWN;

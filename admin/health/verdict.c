@@ -66,18 +66,13 @@ add_note(struct verdict *verdict, enum verdict_severity severity,
 static void describe_outage(const struct servers *servers,
                             struct verdict *verdict)
 {
-    size_t answers = 0;
-
-    for (size_t i = 0; i < servers->count; i++) {
-        answers += servers->items[i].state.answered;
-    }
     if (servers->voters >= 2 && servers->missing == 0 &&
-        answers < servers->count) {
+        servers->replies < servers->count) {
         summarize(verdict, VERDICT_UNAVAILABLE,
                   "a quorum requires %zu of the %zu voters to be running and "
                   "connected to each other.",
                   servers->voters / 2 + 1, servers->voters);
-    } else if (answers > 0) {
+    } else if (servers->replies > 0) {
         summarize(verdict, VERDICT_UNAVAILABLE,
                   "no server is serving clients.");
     } else {

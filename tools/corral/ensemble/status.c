@@ -354,12 +354,8 @@ static void print_status(struct cli *cli, const struct servers *servers)
 
 static int exit_status(const struct servers *servers)
 {
-    bool answered = false;
-
-    for (size_t i = 0; i < servers->count; i++) {
-        answered |= servers->items[i].state.answered;
-    }
-    if (servers->verdict.state == VERDICT_UNAVAILABLE || !answered) {
+    if (servers->verdict.state == VERDICT_UNAVAILABLE ||
+        servers->replies == 0) {
         return CLI_UNREACHABLE;
     }
     return servers->healthy ? CLI_OK : CLI_FAILED;
