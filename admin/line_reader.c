@@ -48,10 +48,17 @@ static struct slice decode_raw_line(struct line_reader *lines)
     if (text.len < lines->bytes.len) {
         lines->error = TEXT_HAS_NUL;
     }
-    return lines->number == 0 &&
-                   slice_starts_with(text, SLICE_LITERAL("\xef\xbb\xbf"))
-               ? slice_after(text, 3)
-               : text;
+    return text;
+}
+
+/* Removes the next line from text. Concatenated files can have a byte order
+ * mark on any line, and several marks if some of the files are empty. */
+static bool take_line(struct slice *text, struct slice *line)
+{
+    while (slice_starts_with(*text, SLICE_LITERAL("\xef\xbb\xbf"))) {
+        *text = slice_after(*text, 3);
+    }
+    return text_next_line(text, line);
 }
 
 char *line_reader_next(struct line_reader *lines, size_t *len)
@@ -59,7 +66,7 @@ char *line_reader_next(struct line_reader *lines, size_t *len)
     struct slice line;
     char *text;
 
-    while (lines->error == NULL && !text_next_line(&lines->rest, &line)) {
+    while (lines->error == NULL && !take_line(&lines->rest, &line)) {
         if (!read_raw_line(lines)) {
             return NULL;
         }

@@ -1,5 +1,5 @@
-/* Reads text line by line. The input may start with a UTF-8 byte order mark,
- * and lines may end in LF, CR LF or CR.
+/* Reads text line by line. A UTF-8 byte order mark at the start of a line is
+ * dropped, and lines may end in LF, CR LF or CR.
  *
  * Use this module for input of any length and for interactive input. For small
  * files that must exist, use base/text_file.h. Do not use it for znode data,

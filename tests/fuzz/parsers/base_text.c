@@ -122,8 +122,16 @@ static void check_escaping(struct slice input)
     buf_deinit(&text);
 }
 
+static struct slice skip_byte_order_marks(struct slice text)
+{
+    while (slice_starts_with(text, SLICE_LITERAL("\xef\xbb\xbf"))) {
+        text = slice_after(text, 3);
+    }
+    return text;
+}
+
 /* Checks that the reader for streams finds the same lines as the reader for
- * small files. */
+ * small files, apart from byte order marks. */
 static void check_lines(struct slice input)
 {
     char *copy = text_copy(input);
@@ -140,11 +148,12 @@ static void check_lines(struct slice input)
     line_reader_init(&lines, file);
     while ((line = line_reader_next(&lines, &len)) != NULL) {
         CHECK(strlen(line) == len);
+        rest = skip_byte_order_marks(rest);
         CHECK(!valid || (text_next_line(&rest, &expected) &&
                          slice_equal_text(expected, line)));
     }
     CHECK(valid == (lines.error == NULL));
-    CHECK(!valid || rest.len == 0);
+    CHECK(!valid || skip_byte_order_marks(rest).len == 0);
     line_reader_deinit(&lines);
     CHECK(fclose(file) == 0);
     buf_deinit(&text);

@@ -57,6 +57,11 @@ def test_each_line_becomes_an_item() -> None:
     equal(drain(), ['urgent', 'a', ' b ', 'last'])
 
 
+def test_byte_order_marks_of_concatenated_files_are_dropped() -> None:
+    cli(*PUT, stdin='a\r\n'.encode('utf-8-sig') + 'b\r\n'.encode('utf-8-sig'))
+    equal(drain(), ['a', 'b'])
+
+
 def test_many_lines_keep_their_order() -> None:
     count = 50000 if os.environ.get('LONG') else 5000
     cli(*PUT, stdin=b''.join(b'%d\n' % number for number in range(count)))

@@ -34,6 +34,9 @@ Test(cli_lines, utf8_is_read_with_and_without_a_byte_order_mark)
                               "a\nb"),
                 "a|b|");
     check_lines(SLICE_LITERAL("\xef\xbb\xbf"), "");
+    check_lines(SLICE_LITERAL("x\n\xef\xbb\xbfy\r\xef\xbb\xbf\xef\xbb\xbfz"),
+                "x|y|z|");
+    check_lines(SLICE_LITERAL("x\xef\xbb\xbf\n"), "x\xef\xbb\xbf|");
     check_lines(SLICE_LITERAL("\xef\xbc\x88\n"), "（|"); /* Resembles a BOM. */
     check_lines(SLICE_LITERAL("a"), "a|");
     check_lines(SLICE_LITERAL("\n"), "|");

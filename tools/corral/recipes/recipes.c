@@ -85,7 +85,8 @@ const struct cli_command cli_recipe_commands[] = {
      .notes =
          "With --lines, the input must be text. A line ends with LF, CR LF "
          "or CR, which is not part of the item, and blank lines are "
-         "skipped. After a failure, corral stops, and reports how many "
+         "skipped. A UTF-8 byte order mark at the start of a line is dropped. "
+         "After a failure, corral stops, and reports how many "
          "items it has added and at which line it stopped.\n"},
     {"queue take",
      "[--wait DURATION] [--repeat] [--attempts N]\n"
