@@ -14,7 +14,8 @@
 
 void pipeline_init(struct pipeline *pipe, struct task task, const char *what)
 {
-    *pipe = (struct pipeline){.task = task, .what = what};
+    *pipe = (struct pipeline){
+        .task = task, .what = what, .bytes_max = WINDOW_BYTES};
     (void)pthread_mutex_init(&pipe->mutex, NULL);
     (void)portable_cond_init_monotonic(&pipe->changed);
     if (task.begin != NULL) {
@@ -53,7 +54,7 @@ bool pipeline_reserve(struct pipeline *pipe, size_t bytes)
     }
     while (!pipe->stop && pipe->outstanding > 0 &&
            (pipe->outstanding >= PIPELINE_WINDOW ||
-            pipe->bytes + bytes > WINDOW_BYTES)) {
+            pipe->bytes + bytes > pipe->bytes_max)) {
         wait_for_progress(pipe);
     }
     go = !pipe->stop;

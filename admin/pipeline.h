@@ -21,6 +21,7 @@ struct pipeline {
     /* Operation name for errors and progress, such as "delete". */
     const char *what;
     const char *step; /* see struct task_progress */
+    size_t bytes_max; /* limits the size of the outstanding requests */
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     /* Number and size of outstanding requests. The mutex protects these and all

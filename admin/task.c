@@ -66,3 +66,11 @@ int task_cannot(const struct task *task, int code, const char *verb,
     task->report(task->arg, &message);
     return code;
 }
+
+int task_check_cancelled(const struct task *task, const char *what)
+{
+    return task->is_cancelled(task->arg)
+               ? task_refuse(task, CORRAL_INTERRUPTED, NULL, "%s: interrupted",
+                             what)
+               : CORRAL_OK;
+}

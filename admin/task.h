@@ -56,5 +56,8 @@ int task_refuse(const struct task *task, int code, const char *path,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 int task_cannot(const struct task *task, int code, const char *verb,
                 const char *path, const char *cause);
+/* Returns CORRAL_OK, or reports a cancellation and returns CORRAL_INTERRUPTED.
+ */
+int task_check_cancelled(const struct task *task, const char *what);
 
 #endif

@@ -88,10 +88,9 @@ enum http_route_flags {
     HTTP_PUBLIC = 2,
     /* Reply with 403 if http_settings.admit_private refuses the request. */
     HTTP_PRIVATE = 4,
-    /* Accept request bodies of up to HTTP_UPLOAD_MAX bytes. */
+    /* Accept request bodies of up to http_upload_max() bytes. */
     HTTP_UPLOAD = 8,
 };
-#define HTTP_UPLOAD_MAX ((size_t)32 << 20)
 /* Registers fn for requests whose path equals prefix or lies below it. The
  * longest matching prefix wins, so "/" is the fallback. Must be called before
  * http_start(). */
@@ -178,6 +177,8 @@ bool http_is_cross_site(const struct http_request *request);
 void http_set_handler_memory(struct http_request *request, size_t bytes);
 /* Returns the value of http_settings.memory_max that is in effect. */
 size_t http_memory_max(const struct http *http);
+/* Returns the size limit for the request body of an HTTP_UPLOAD route. */
+size_t http_upload_max(const struct http *http);
 /* Changes that value. Can be called from any thread. */
 void http_set_memory_max(struct http *http, size_t bytes);
 /* Marks the request as long-lived, meaning that the response continues until

@@ -16,6 +16,8 @@
 #define MOVING_MS 1000
 #define MOVING_SHARE 16
 
+#define UPLOAD_MAX ((size_t)32 << 20)
+
 /* Updates the recorded usage, because the kernel's buffers drain unnoticed. */
 static void measure_all_conns(struct http *http)
 {
@@ -127,6 +129,12 @@ void http_set_handler_memory(struct http_request *request, size_t bytes)
 size_t http_memory_max(const struct http *http)
 {
     return http->memory_max;
+}
+
+size_t http_upload_max(const struct http *http)
+{
+    /* A body's buffer can be twice as large as the body. */
+    return min_size(UPLOAD_MAX, http->memory_max / 3);
 }
 
 void http_set_memory_max(struct http *http, size_t bytes)

@@ -46,8 +46,9 @@ static int check_body_length(const struct http_request *request, uint64_t size,
                              const char **why)
 {
     if (request->route != NULL && (request->route->flags & HTTP_UPLOAD) != 0) {
-        *why = "the file is larger than 32 MB; use 'corral import' instead";
-        return size <= HTTP_UPLOAD_MAX ? 0 : 413;
+        *why = "the file is larger than 32 MB or than a third of "
+               "httpMemoryMax; use 'corral import' instead";
+        return size <= http_upload_max(request->http) ? 0 : 413;
     }
     if (size <= request->http->settings.body_max) {
         return 0;

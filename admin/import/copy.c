@@ -16,16 +16,17 @@ struct copy {
     const char *what; /* "copy" or "move" */
     struct corral *client;
     char **tops; /* the roots of the source subtrees */
-    size_t tops_count;
+    size_t tops_count, tops_memory;
+    size_t memory_max; /* 0 if there is no limit */
     /* True if the ensemble has subtree ACLs that this client may not read. */
     bool hides_fences;
     /* The following fields belong to the client's thread during the walk. */
     struct buf export;
     uint64_t nodes;
-    bool has_inherited_fence; /* The export names a subtree ACL above the tops.
-                               */
-    size_t walked;            /* the number of subtrees whose walk has ended */
-    int refusal; /* the code of an error that has already been reported */
+    /* True if the export names a subtree ACL above the tops. */
+    bool has_inherited_fence;
+    size_t walked; /* the number of subtrees whose walk has ended */
+    int refusal;   /* the code of an error that has already been reported */
     struct move move;
     struct walk walk;
     struct pipeline pipe; /* tracks each walk as one request */
@@ -45,6 +46,38 @@ static void end_line(struct copy *copy)
 }
 
 /* ---- checks -------------------------------------------------------------- */
+
+static size_t estimate_memory(const struct copy *copy)
+{
+    return copy->tops_memory + copy->export.len + copy->walk.queue.len +
+           copy->move.bytes;
+}
+
+static bool is_too_large(const struct copy *copy)
+{
+    return copy->memory_max != 0 && estimate_memory(copy) > copy->memory_max;
+}
+
+/* Builds the paths of the source subtrees, and returns a result code. */
+static int collect_tops(struct copy *copy)
+{
+    const struct copy_options *options = copy->options;
+    const char *parent = strcmp(options->from, "/") == 0 ? "" : options->from;
+    size_t count = options->names_count > 0 ? options->names_count : 1;
+
+    copy->tops = MEM_ARRAY(char *, count);
+    for (size_t i = 0; i < count && !is_too_large(copy); i++) {
+        copy->tops[i] = options->names_count == 0
+                            ? mem_copy_text(options->from)
+                            : text_printf("%s/%s", parent, options->names[i]);
+        copy->tops_count++;
+        copy->tops_memory += IMPORT_STRING_BYTES + strlen(copy->tops[i]);
+    }
+    return is_too_large(copy)
+               ? task_cannot(copy->task, CORRAL_BAD_ARGUMENTS, copy->what,
+                             options->from, IMPORT_COPY_TOO_LARGE)
+               : CORRAL_OK;
+}
 
 static int check_source(const struct copy *copy, const char *top)
 {
@@ -136,11 +169,9 @@ static void check_size(void *arg, const char *path)
     struct copy *copy = arg;
 
     (void)path;
-    if (copy->export.len + copy->walk.queue.len + copy->move.bytes >
-        copy->options->bytes_max) {
+    if (is_too_large(copy)) {
         refuse_source(copy, CORRAL_BAD_ARGUMENTS, copy->options->from,
-                      "the subtree is too large to hold in memory (use 'corral "
-                      "export' and 'corral import' instead)");
+                      IMPORT_COPY_TOO_LARGE);
     } else if (pipeline_is_stopped(&copy->pipe)) {
         walk_stop(&copy->walk);
     }
@@ -266,6 +297,7 @@ static int write_destination(struct copy *copy,
                             .only_new = true,
                             .without_root = options->names_count > 0,
                             .is_copy = true,
+                            .memory = estimate_memory(copy),
                             .move = options->move ? &copy->move : NULL};
     FILE *file = fmemopen(copy->export.data, copy->export.len, "r");
     int code;
@@ -282,20 +314,13 @@ int copy_subtree(const struct task *task, const struct import_access *access,
                  const struct copy_options *options,
                  struct import_result *result)
 {
-    struct copy copy = {
-        .task = task,
-        .options = options,
-        .what = options->move ? "move" : "copy",
-        .tops_count = options->names_count > 0 ? options->names_count : 1};
-    const char *parent = strcmp(options->from, "/") == 0 ? "" : options->from;
+    struct copy copy = {.task = task,
+                        .options = options,
+                        .what = options->move ? "move" : "copy",
+                        .memory_max = access->memory_max};
     int code = access->connect(access->arg, false, &copy.client);
 
-    copy.tops = MEM_ARRAY(char *, copy.tops_count);
-    for (size_t i = 0; i < copy.tops_count; i++) {
-        copy.tops[i] = options->names_count == 0
-                           ? mem_copy_text(options->from)
-                           : text_printf("%s/%s", parent, options->names[i]);
-    }
+    code = code == CORRAL_OK ? collect_tops(&copy) : code;
     code = code == CORRAL_OK ? check_sources(&copy) : code;
     code = code == CORRAL_OK ? read_sources(&copy, access->chroot[0] != '\0')
                              : code;

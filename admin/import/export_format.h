@@ -28,6 +28,8 @@ struct export_line {
     /* The ACL of the znode or subtree. An empty list means the open ACL for a
      * znode, and unknown entries for a subtree ACL. */
     struct corral_acl_list acl;
+    /* The size of json, if an import with a memory limit has estimated it. */
+    size_t memory;
 };
 /* Parses one line into node, which the caller must release with
  * export_line_deinit(). Returns 0, or ERR_MALFORMED after appending the reason

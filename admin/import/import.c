@@ -11,7 +11,61 @@
 #include "base/portable.h"
 #include "proto/path.h"
 
+/* The memory of one parsed JSON value and its key, without their text. */
+#define JSON_VALUE_BYTES 160
+/* The first pass checks for a cancellation after this many lines. */
+#define CANCEL_CHECK_LINES 64
+
 typedef int line_fn(struct import *import, struct export_line *line);
+
+bool import_has_memory(const struct import *import, size_t bytes)
+{
+    size_t max = import->access->memory_max;
+
+    return max == 0 || (bytes <= max &&
+                        import->memory + import->parents.memory <= max - bytes);
+}
+
+int import_check_memory(const struct import *import, size_t bytes)
+{
+    if (import_has_memory(import, bytes)) {
+        return CORRAL_OK;
+    }
+    return task_refuse(
+        import->task, CORRAL_BAD_ARGUMENTS, NULL, "%s: %s", import->what,
+        import->is_copy ? IMPORT_COPY_TOO_LARGE
+                        : "the file needs too much memory (use 'corral "
+                          "import' instead)");
+}
+
+void import_init_pipeline(const struct import *import, struct pipeline *pipe,
+                          const char *what)
+{
+    pipeline_init(pipe, *import->task, what);
+    pipe->retry_option = import_retry_option(import);
+    if (import->access->memory_max != 0) {
+        pipe->bytes_max =
+            min_size(pipe->bytes_max, import->access->memory_max / 4);
+    }
+}
+
+/* Estimates the memory of a parsed line, which can be many times its length. */
+static size_t estimate_parsed_size(const char *text, size_t len)
+{
+    size_t values = 1;
+    bool in_string = false;
+
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] == '\\') {
+            i++;
+        } else if (text[i] == '"') {
+            in_string = !in_string;
+        } else if (!in_string && strchr(",[{", text[i]) != NULL) {
+            values++;
+        }
+    }
+    return len + values * JSON_VALUE_BYTES;
+}
 
 static int report_bad_line(const struct import *import, const char *reason)
 {
@@ -130,6 +184,9 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
            (text = line_reader_next(&lines, &len)) != NULL) {
         struct export_line line;
         struct buf why = {0};
+        size_t memory = import->access->memory_max == 0
+                            ? 0
+                            : estimate_parsed_size(text, len);
         bool take;
 
         import->line = lines.number;
@@ -141,11 +198,19 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
                 import, "invalid UTF-8 (convert the file to UTF-8)");
             break;
         }
+        /* The second pass must not refuse a line, because it writes. */
+        if (!import->result->started) {
+            status = import_check_memory(import, memory);
+        }
+        if (status != CORRAL_OK) {
+            break;
+        }
         if (export_line_parse(text, len, &line, &why) != 0) {
             status = report_bad_line(import, buf_text(&why));
             buf_deinit(&why);
             break;
         }
+        line.memory = memory;
         status = check_line(import, &line, &take);
         if (status == CORRAL_OK && take) {
             status = fn(import, &line); /* fn takes ownership of line. */
@@ -170,6 +235,7 @@ static void add_top(struct import *import, const char *path)
     import->tops = mem_grow(import->tops, &import->tops_capacity,
                             import->tops_count + 1, sizeof(*import->tops));
     import->tops[import->tops_count++] = mem_copy_text(path);
+    import->memory += IMPORT_STRING_BYTES + strlen(path);
 }
 
 static bool is_omitted_root(const struct import *import,
@@ -204,6 +270,7 @@ static void record_node(struct import *import, const struct export_line *line)
     if (line->kind != CORRAL_EPHEMERAL) {
         import->result->total++;
         import->bytes += estimate_create_size(line, whole);
+        import->lines_memory += line->memory;
         if (import->without_root &&
             slice_equal_text(path_parent(slice_from_text(line->path)),
                              import->root)) {
@@ -219,25 +286,45 @@ static void record_node(struct import *import, const struct export_line *line)
     mem_free(path);
 }
 
+/* Checks the memory for the paths of all ancestors, which the import may have
+ * to look up or create. */
+static int check_path_memory(const struct import *import, const char *path)
+{
+    struct slice text = slice_from_text(path);
+    uint64_t bytes = (uint64_t)text.len * path_depth(text) / 2;
+
+    return import_check_memory(import,
+                               bytes < SIZE_MAX ? (size_t)bytes : SIZE_MAX);
+}
+
 /* Records what the import must know about a line before it changes anything. */
 static int record_line(struct import *import, struct export_line *line)
 {
+    int status = import->line % CANCEL_CHECK_LINES == 0
+                     ? task_check_cancelled(import->task, import->what)
+                     : CORRAL_OK;
+
     if (line->fence != NULL && !import->options.no_acl &&
         !import->options.no_fences) {
         import->fences =
             mem_grow(import->fences, &import->fences_capacity,
                      import->fences_count + 1, sizeof(*import->fences));
         import->fences[import->fences_count++] = *line;
-        return CORRAL_OK;
+        import->memory += sizeof(*line) + line->memory;
+        return status;
     }
     if (line->path != NULL && !is_omitted_root(import, line)) {
-        record_node(import, line);
+        status = status == CORRAL_OK ? check_path_memory(import, line->path)
+                                     : status;
+        if (status == CORRAL_OK) {
+            record_node(import, line);
+        }
     } else if (line->path != NULL && (line->len > 0 || line->acl.count > 0)) {
         task_warn(import->task, "skipping the data and ACL of /, because only "
                                 "its descendants are imported");
     }
     export_line_deinit(line);
-    return CORRAL_OK;
+    return status;
 }
 
 static int compare_paths(const void *a, const void *b)
@@ -330,7 +417,9 @@ static int check_destinations(const struct import *import)
     }
     mem_free(parent);
     for (size_t i = 0; code == CORRAL_OK && i < import->tops_count; i++) {
-        code = check_destination(import, import->tops[i]);
+        code = task_check_cancelled(import->task, import->what);
+        code = code == CORRAL_OK ? check_destination(import, import->tops[i])
+                                 : code;
     }
     return code;
 }
@@ -407,11 +496,10 @@ static int import_pipelined(struct import *import, FILE *file)
         (import->options.overwrite || strcmp(import->result->path, "/") == 0)) {
         (void)import_build_client_only_acl(import);
     }
-    pipeline_init(&import->pipe, *import->task, import->what);
+    import_init_pipeline(import, &import->pipe, import->what);
     import->pipe.step = "create";
     import->pipe.total = import->result->total;
     import->pipe.ignores_lost = import->is_copy;
-    import->pipe.retry_option = import_retry_option(import);
     status = import_lines(import, file);
     failed = pipeline_wait_and_deinit(&import->pipe);
     import->result->uncertain = import->pipe.lost > 0;

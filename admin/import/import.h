@@ -12,7 +12,7 @@
 #include "admin/task.h"
 #include "base/json.h"
 
-/* Describes how to reach the ensemble. */
+/* Describes how to reach the ensemble, and what an operation may use. */
 struct import_access {
     /* Stores a connected client, or reports an error. An import connects only
      * after it has validated the file. Subtree ACLs require a client without a
@@ -23,6 +23,9 @@ struct import_access {
     const char *chroot; /* "" if there is none */
     bool has_credentials;
     int timeout_ms; /* limits the wait for a reconnection */
+    /* The approximate limit on the operation's memory, or 0 for no limit. It
+     * includes the export of a copy, but not the file of an import. */
+    size_t memory_max;
 };
 
 struct import_options {
@@ -44,7 +47,6 @@ struct copy_options {
     char *const *names;
     size_t names_count;
     bool move;
-    size_t bytes_max; /* limits the size of the export that is kept in memory */
 };
 
 /* What an operation has done, even if it failed. The struct must be zeroed, and

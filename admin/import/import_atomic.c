@@ -42,7 +42,8 @@ static bool fits_transaction(const struct import *import)
         bytes += 2 * (uint64_t)children *
                  (IMPORT_OP_BYTES + prefix + strlen(parent->path));
     }
-    return bytes <= IMPORT_BATCH_BYTES;
+    return bytes <= IMPORT_BATCH_BYTES &&
+           import_has_memory(import, import->lines_memory);
 }
 
 bool import_begin_transaction(struct import *import)
@@ -189,10 +190,10 @@ int import_end_transaction(struct import *import, int status)
     struct import_transaction *txn = import->transaction;
 
     if (status == CORRAL_OK) {
-        status = import->task->is_cancelled(import->task->arg)
-                     ? task_refuse(import->task, CORRAL_INTERRUPTED, NULL,
-                                   "%s: interrupted", import->what)
-                     : commit(import);
+        status = task_check_cancelled(import->task, import->what);
+    }
+    if (status == CORRAL_OK) {
+        status = commit(import);
     }
     for (size_t i = 0; i < txn->lines_count; i++) {
         export_line_deinit(&txn->lines[i]);

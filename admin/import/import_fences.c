@@ -29,6 +29,7 @@ struct fence_plan {
     struct fence_list existing;
     struct planned_fence *items;
     size_t count, capacity;
+    size_t memory; /* the estimated size of the items */
 };
 
 static int refuse(const struct fence_plan *plan, int code, const char *path,
@@ -246,16 +247,17 @@ static int set_fences(const struct fence_plan *plan, bool trial)
     return status;
 }
 
-/* Adds a line to the plan if it affects the subtree at top. */
-static void add_fence(struct fence_plan *plan, const struct export_line *line,
-                      const char *top)
+/* Adds a line to the plan if it affects the subtree at top. Returns a result
+ * code. */
+static int add_fence(struct fence_plan *plan, const struct export_line *line,
+                     const char *top)
 {
     const struct import *import = plan->import;
     bool inherited = !path_text_is_within(line->fence, top);
     char *target;
 
     if (inherited && !path_text_is_within(top, line->fence)) {
-        return;
+        return CORRAL_OK;
     }
     target = import_destination_path(import, inherited ? top : line->fence);
     plan->items = mem_grow(plan->items, &plan->capacity, plan->count + 1,
@@ -265,7 +267,10 @@ static void add_fence(struct fence_plan *plan, const struct export_line *line,
         .source = import_prepend_chroot(import, line->fence),
         .target = import_prepend_chroot(import, target),
         .inherited = inherited};
+    plan->memory += sizeof(*plan->items) + (size_t)2 * IMPORT_STRING_BYTES +
+                    strlen(line->fence) + strlen(target);
     mem_free(target);
+    return import_check_memory(import, plan->memory);
 }
 
 /* ---- Importing without permission to read the subtree ACLs ---- */
@@ -424,8 +429,8 @@ static int check_hidden_fence(const struct fence_plan *plan,
             ? "the znodes could become public, and only a superuser without a "
               "chroot can give the destination the same subtree ACL"
             : "the exporting user could not read subtree ACLs, so the "
-              "destination "
-              "must already have one (run 'corral subtree-acl set' as the "
+              "destination must already have one (run 'corral subtree-acl set' "
+              "as the "
               "superuser)");
 }
 
@@ -441,6 +446,10 @@ static int plan_and_set_fences(struct fence_plan *plan)
     for (size_t i = 0; i < plan->count && status == CORRAL_OK; i++) {
         struct planned_fence *fence = &plan->items[i];
 
+        status = task_check_cancelled(plan->import->task, plan->import->what);
+        if (status != CORRAL_OK) {
+            break;
+        }
         if (is_hidden(fence)) {
             status = check_hidden_fence(plan, fence, code);
         } else if (code == CORRAL_OK) {
@@ -472,11 +481,11 @@ static int plan_and_set_fences(struct fence_plan *plan)
 int import_set_fences(struct import *import)
 {
     struct fence_plan *plan = MEM_NEW(struct fence_plan);
-    int status;
+    int status = CORRAL_OK;
 
     plan->import = import;
     import->fence_plan = plan;
-    for (size_t i = 0; i < import->fences_count; i++) {
+    for (size_t i = 0; i < import->fences_count && status == CORRAL_OK; i++) {
         const struct export_line *line = &import->fences[i];
 
         if (!fence_overlaps_path(slice_from_text(line->fence),
@@ -485,12 +494,13 @@ int import_set_fences(struct import *import)
                                "import: the file has a subtree ACL outside the "
                                "exported subtree");
         }
-        for (size_t k = 0; k < import->tops_count; k++) {
-            add_fence(plan, line, import->tops[k]);
+        status = task_check_cancelled(import->task, import->what);
+        for (size_t k = 0; k < import->tops_count && status == CORRAL_OK; k++) {
+            status = add_fence(plan, line, import->tops[k]);
         }
     }
-    if (plan->count == 0) {
-        return CORRAL_OK;
+    if (status != CORRAL_OK || plan->count == 0) {
+        return status;
     }
     status = import->access->connect(import->access->arg, true, &plan->client);
     return status == CORRAL_OK ? plan_and_set_fences(plan) : status;

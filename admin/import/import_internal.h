@@ -15,6 +15,12 @@
 #include "base/mem.h"
 
 #define IMPORT_TEMP_NAME "corral-import" /* Name of temporary znodes. */
+/* The memory that an allocated string and a pointer to it need, in addition to
+ * the text. */
+#define IMPORT_STRING_BYTES 32
+#define IMPORT_COPY_TOO_LARGE                                              \
+    "the subtree is too large to hold in memory (use 'corral export' and " \
+    "'corral import' instead)"
 
 /* A znode whose requests are in flight. It owns its parsed line. */
 struct import_node {
@@ -53,18 +59,20 @@ struct import {
     /* The paths in the file of the imported subtrees' roots. */
     char **tops;
     size_t tops_count, tops_capacity;
-    size_t
-        bytes; /* the estimated size of the requests that create the znodes */
+    /* The estimated sizes of the requests that create the znodes, and of the
+     * znodes' parsed lines. */
+    size_t bytes, lines_memory;
+    /* The estimated memory that the import keeps, apart from its parents. */
+    size_t memory;
     /* True if the import uses restoreZnode. Otherwise, the import uses
      * temporary ACLs and temporary children. */
     bool restores;
     /* True if the servers cannot create the type, which becomes persistent. */
     bool lacks_containers, lacks_ttls;
-    char *root;    /* Root path of the exported subtree. */
-    bool headless; /* True if the file has no header line. */
-    bool ended;    /* True once the trailer line has been read. */
-                   /* Numbers of lines and znodes read so far. */
-    uint64_t line, nodes;
+    char *root;           /* Root path of the exported subtree. */
+    bool headless;        /* True if the file has no header line. */
+    bool ended;           /* True once the trailer line has been read. */
+    uint64_t line, nodes; /* Numbers of lines and znodes read so far. */
     /* What the first pass has found: the numbers of container and TTL znodes,
      * whether any znode has an ACL, and whether any znode is imported into
      * /zookeeper. */
@@ -104,9 +112,17 @@ static inline char *import_prepend_chroot(const struct import *import,
     return path_text_rebase(path, "/", chroot[0] == '\0' ? "/" : chroot);
 }
 
-/* Runs an import. The caller sets the fields from task to move, except client.
- */
+/* Runs an import. The caller sets the fields from task to move, except client,
+ * and may set memory. */
 int import_execute(struct import *import, FILE *file);
+
+/* Returns true if the memory limit allows this many more bytes. */
+bool import_has_memory(const struct import *import, size_t bytes);
+/* Reports an error unless import_has_memory(). Returns a result code. */
+int import_check_memory(const struct import *import, size_t bytes);
+/* Initializes a pipeline whose requests stay within the memory limit. */
+void import_init_pipeline(const struct import *import, struct pipeline *pipe,
+                          const char *what);
 
 /* Finds out whether the servers support restoreZnode and the znode types in the
  * file, and warns about the types that they lack. Changes nothing. Returns a

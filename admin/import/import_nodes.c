@@ -470,7 +470,7 @@ int import_create_node(struct import *import, struct export_line *line)
         .path = import_destination_path(import, line->path),
         .version = -1,
     };
-    node->bytes = line->len + strlen(node->path) + 256;
+    node->bytes = line->len + line->memory + strlen(node->path) + 256;
     status = create_ancestors(import, node->path);
     if (status == CORRAL_OK) {
         node->acl = import_choose_acl(import, node, &status);

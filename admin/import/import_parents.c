@@ -245,26 +245,31 @@ struct counter_query {
 static void init_counters_pipeline(const struct import *import,
                                    struct pipeline *pipe)
 {
-    pipeline_init(pipe, *import->task, "import: restoring sequence counters");
+    import_init_pipeline(import, pipe, "import: restoring sequence counters");
     pipe->step = "counters";
-    pipe->retry_option = import_retry_option(import);
 }
 
+/* Reserves a request in the pipeline. Returns NULL if the caller must stop. */
 static struct counter_query *create_query(const struct import *import,
                                           struct pipeline *pipe,
                                           struct import_parent *parent)
 {
-    struct counter_query *query = MEM_NEW(struct counter_query);
+    char *path = import_destination_path(import, parent->path);
+    struct counter_query *query;
 
-    *query = (struct counter_query){
-        pipe, parent, import_destination_path(import, parent->path),
-        import->client};
+    if (!pipeline_reserve(pipe, strlen(path))) {
+        mem_free(path);
+        return NULL;
+    }
+    query = MEM_NEW(struct counter_query);
+    *query = (struct counter_query){pipe, parent, path, import->client};
     return query;
 }
 
 static void complete_query(struct counter_query *query, int code)
 {
-    pipeline_complete_request(query->pipe, code, query->path, 0);
+    pipeline_complete_request(query->pipe, code, query->path,
+                              strlen(query->path));
     mem_free(query->path);
     mem_free(query);
 }
@@ -305,10 +310,10 @@ static int read_parent_counters(struct import *import)
             (import->restores && !import_parent_exceeds_limit(parent))) {
             continue;
         }
-        if (!pipeline_reserve(&pipe, 0)) {
+        query = create_query(import, &pipe, parent);
+        if (query == NULL) {
             break;
         }
-        query = create_query(import, &pipe, parent);
         code = corral_exists(import->client, query->path, NULL,
                              on_parent_stat_reply, query);
         if (code != CORRAL_OK) {
@@ -524,10 +529,10 @@ static int finish_parents(struct import *import)
         if (!parent->unfinished && znode.sequence == 0) {
             continue;
         }
-        if (!pipeline_reserve(&pipe, 0)) {
+        query = create_query(import, &pipe, parent);
+        if (query == NULL) {
             break;
         }
-        query = create_query(import, &pipe, parent);
         znode.path = query->path;
         code = client_restore_znode(import->client, &znode, on_parent_finished,
                                     query);

@@ -155,10 +155,9 @@ int move_delete_sources(struct move *move, const struct task *task,
     while (code == CORRAL_OK && move->count > 0) {
         progress.done = result->deleted;
         task->progress(task->arg, &progress);
-        code = task->is_cancelled(task->arg)
-                   ? task_refuse(task, CORRAL_INTERRUPTED, NULL,
-                                 "move: interrupted")
-                   : delete_batch(move, task, client, result);
+        code = task_check_cancelled(task, "move");
+        code =
+            code == CORRAL_OK ? delete_batch(move, task, client, result) : code;
     }
     return code;
 }

@@ -55,7 +55,7 @@ int64_t parse_sequence_number(const char *name)
 
 void import_parents_init(struct import_parents *parents)
 {
-    parents->keep_numbers = false;
+    *parents = (struct import_parents){0};
     map_init(&parents->map, 0);
 }
 
@@ -96,6 +96,7 @@ static struct import_parent *find_or_add_parent(struct import_parents *parents,
 
     if (parent == NULL) {
         parent = mem_zalloc(sizeof(*parent) + path.len + 1);
+        parents->memory += sizeof(*parent) + path.len + 1;
         memcpy(parent->path, path.ptr, path.len);
         parent->next = parent->highest = -1;
         map_add_bytes(&parents->map, &parent->link,
@@ -149,6 +150,7 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
             mem_grow(parent->numbers, &parent->numbers_capacity,
                      parent->numbers_count + 1, sizeof(*parent->numbers));
         parent->numbers[parent->numbers_count++] = number;
+        parents->memory += sizeof(number);
     }
 }
 

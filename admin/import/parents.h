@@ -43,6 +43,7 @@ struct import_parents {
     struct map map; /* Maps a path to its struct import_parent. */
     /* Whether to collect numbers for import_parent_renumber(). */
     bool keep_numbers;
+    size_t memory; /* the approximate size of the parents and their numbers */
 };
 
 /* Returns the number at the end of name if a server could have generated it

@@ -148,6 +148,7 @@ static void reply_with_api_info(struct gateway *gateway,
     json_open(&json, NULL, '{');
     json_text(&json, "version", corral_version());
     json_text(&json, "token", http_csrf_token(gateway->http));
+    json_int(&json, "upload_max", (int64_t)http_upload_max(gateway->http));
     json_open(&json, "ensembles", '[');
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         const struct ensemble *ensemble = &gateway->ensembles[i];

@@ -75,7 +75,8 @@ static void run_transfer(void *arg)
                                          .chroot = worker->chroot,
                                          .has_credentials =
                                              worker->has_credentials,
-                                         .timeout_ms = SESSION_TIMEOUT_MS};
+                                         .timeout_ms = SESSION_TIMEOUT_MS,
+                                         .memory_max = transfer->memory_max};
     /* Sync, because this session may use a server that has not yet applied the
      * caller's earlier writes. */
     int code = corral_sync_wait(worker->client, "/");
@@ -258,9 +259,9 @@ void transfer_start(struct call *call, struct transfer *transfer)
 
     transfer->call = call;
     transfer->progress.step = "prepare";
-    /* Concurrent copies together stay within the listener's memory limit. */
-    transfer->copy.bytes_max =
-        http_memory_max(call->session->gateway->http) / TRANSFERS_MAX;
+    /* Round up, because 0 would mean no limit. */
+    transfer->memory_max =
+        http_memory_max(call->session->gateway->http) / TRANSFERS_MAX + 1;
     (void)pthread_mutex_init(&transfer->mutex, NULL);
     http_set_handler_memory(call->request, transfer->file.capacity);
     code = corral_exists(call->client, "/", NULL, on_session_checked, transfer);

@@ -23,6 +23,7 @@ struct transfer {
     char *from, *to;
     char **names;
     struct buf file;
+    size_t memory_max; /* set by transfer_start() */
 
     /* These fields belong to the listener thread. */
     struct call *call;

@@ -5,10 +5,11 @@ also run here, with each import sent through HTTP."""
 import contextlib
 import importlib
 import json
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Iterator, Tuple
 
 from harness import apache_server, named_tests
-from harness.checks import equal
+from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli, corral
 from harness.corral_server import ADMIN, CorralServer
 from harness.corral_web import Api, Web, read_stream_error
@@ -190,13 +191,65 @@ def test_uploads_and_copies_are_bounded() -> None:
         {'path': '/big/%d' % i, 'data': 'x' * 500000} for i in range(10)])
     with built_in('httpMemoryMax=16777216\n') as (_, api):
         equal(post(api, 'import', big)['created'], 11)
+        limit = api('GET', '/v1').json['upload_max']
+        equal(post(api, 'import?to=/full', big.ljust(limit, b'\n'))['created'], 11)
         equal(api('POST', '/v1/import',
-                  Content_Length=str(2 ** 25 + 1)).status, 413)
+                  Content_Length=str(limit + 1)).status, 413)
         equal(api('POST', '/v1/multi',
                   Content_Length=str(len(big))).status, 413)
         last = post(api, 'copy/big?to=/bigger')
         assert 'too large' in last['message'], last
         equal(api('GET', '/v1/node/bigger').status, 404)
+
+
+def test_small_requests_that_need_much_memory_are_refused() -> None:
+    root = b'{"corral_export":1,"root":"/"}\n'
+    tops = b''.join(b'{"path":"/%d","data":""}\n' % i for i in range(1000))
+    with built_in('httpMemoryMax=16777216\n') as (_, api):
+        equal(post(api, 'import', CASES.file_of(
+            [{'path': '/in', 'data': '",[{' * 100000}]))['created'], 1)
+        for url, body in (
+                ('import', b'{"path":"/a","data":"","stat":[%s0]}' %
+                 (b'0,' * 100000)),
+                ('import', b'{"path":"%s","data":""}' % (b'/a' * 3000)),
+                ('import', b'{"fence":"/a"}\n' * 20000 + tree('/a', 0)),
+                ('import?under=/in', root + b'{"fence":"/"}\n' * 100 + tops +
+                 b'{"nodes":1000}'),
+                ('copy/%s?to=/in' % ('a' * 4000), json.dumps(
+                    {'children': list(map(str, range(2000)))}))):
+            last = post(api, url, body)
+            equal(last['error'], 'BAD_ARGUMENTS')
+            assert 'memory (use' in last['message'], last
+        equal(api('GET', '/v1/children/').json['children'],
+              ['in', 'zookeeper'])
+
+
+def test_a_logout_stops_a_move_before_it_is_confirmed() -> None:
+    with corral() as server, contextlib.closing(
+            Pauser(('127.0.0.1', server.port))) as proxy, \
+            Web('--servers', proxy.hosts) as web:
+        cli = Cli(server.hosts)
+        cli('import', stdin=tree('/a', 450))
+        headers = {'Corral_Session': web('POST', '/v1/session?raw').text,
+                   'Corral_Token': web('GET', '/v1').json['token']}
+        proxy.pause_at(b'/b/n00002')
+        with web.open('POST', '/v1/copy/a?move&to=/b', **headers) as move, \
+                ThreadPoolExecutor() as pool:
+            proxy.wait_for_pause()
+            logout = pool.submit(web, 'DELETE', '/v1/session', **headers)
+            wait_for(lambda: web('GET', '/v1/session', **headers).status ==
+                     410, 'the logout')
+            # A later transfer's progress proves that the move was checked too.
+            proxy.pause_at(b'/later')
+            with web.open('POST', '/v1/copy/a?to=/later') as later:
+                later.readline()
+                assert not logout.done()
+            proxy.resume()
+            last = json.loads(move.readlines()[-1])
+            equal(logout.result().status, 204)
+        equal((last['error'], last['deleted']), ('SESSION_EXPIRED', 0))
+        assert last['message'].endswith('the source is unchanged'), last
+        equal(cli('count', '/a'), '450\n')
 
 
 def test_a_move_keeps_a_changed_source_and_stops_at_a_shutdown() -> None:
