@@ -6,7 +6,7 @@ import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
 import { keepLineEndings, storedText } from "./shown.js";
-import { escapeInvisible, pluralize } from "./text.js";
+import { escapeInvisible, formatSize, pluralize } from "./text.js";
 
 /**
  * Shows the dialog that creates a child of parent.
@@ -164,8 +164,8 @@ export function importNodes(parent) {
             accept: ".jsonl,.ndjson,application/x-ndjson" }),
         h("p", { class: "hint" }, "Select a file that was created by Export or by "
             + "“corral export”. The import stops if a znode already exists, and never "
-            + "overwrites data. For a file above 32 MB, or for options such as "
-            + "--skip-existing, use “corral import”."),
+            + `overwrites data. For a file above ${formatSize(api.uploadMax)}, or for `
+            + "options such as --skip-existing, use “corral import”."),
     ], "Import", async (form, status, signal) => {
         const file = /** @type {File} */ (new FormData(form).get("file"));
         const outcome = await transfer("/import",

@@ -63,6 +63,7 @@ function timeoutOf(call, method) {
 class Api {
     constructor() {
         this.token = "";
+        this.uploadMax = 0; // The size limit of /v1/import, in bytes.
         this.version = "";
         /** @type {Ensemble[]} */
         this.ensembles = [];
@@ -78,6 +79,7 @@ class Api {
         const about = await this.json("");
 
         this.token = about.token;
+        this.uploadMax = about.upload_max;
         this.version = about.version;
         this.ensembles = about.ensembles;
         this.ensemble = this.ensemble || about.ensembles[0].name;
@@ -215,10 +217,12 @@ export const api = new Api();
  */
 async function parseApiError(response) {
     try {
-        const { error, message, steps = [], quota = null } = await response.json();
+        const { error, message, steps = [], quota = null, warnings = [] } =
+            await response.json();
 
         return Object.assign(new ApiError(response.status, error, message,
-            steps.some((/** @type {{done: boolean}} */ step) => step.done)), { quota });
+            steps.some((/** @type {{done: boolean}} */ step) => step.done)),
+        { quota, warnings });
     } catch {
         return new ApiError(response.status, "HTTP",
             `the request failed with HTTP status ${response.status}`);
@@ -288,7 +292,8 @@ export async function* readJsonLines(response) {
         const item = JSON.parse(line);
 
         if (item.error !== undefined) {
-            throw new ApiError(200, item.error, item.message);
+            throw Object.assign(new ApiError(200, item.error, item.message),
+                { warnings: item.warnings ?? [] });
         }
         yield item;
     }

@@ -120,14 +120,13 @@ function interruption(cause, progress) {
         + "the znodes before you repeat it.");
 }
 
-/** @param {Outcome} outcome */
-function showMessages({ warnings, notices }) {
+/** @param {string[]} warnings */
+function showWarnings(warnings) {
     warnings.slice(0, MESSAGES_SHOWN).forEach((text) => showToast(text, "error"));
     if (warnings.length > MESSAGES_SHOWN) {
         showToast(`${pluralize(warnings.length - MESSAGES_SHOWN, "more warning")} omitted.`,
             "error");
     }
-    notices.slice(0, MESSAGES_SHOWN).forEach((text) => showToast(text));
 }
 
 /**
@@ -145,14 +144,19 @@ export async function transfer(call, options, status) {
         for await (const line of api.streamJson(call,
             { ...options, method: "POST", keepsMessage: true })) {
             if (line.done) {
-                showMessages(line);
-                return line;
+                /** @type {Outcome} */
+                const outcome = line;
+
+                showWarnings(outcome.warnings);
+                outcome.notices.slice(0, MESSAGES_SHOWN).forEach((text) => showToast(text));
+                return outcome;
             }
             progress = line;
             showProgress(status, describeProgress(line), line.count / (line.total || NaN));
         }
     } catch (error) {
         if (error instanceof ApiError && error.status !== 0 && error.name !== "HTTP") {
+            showWarnings(error.warnings);
             throw error; /* The gateway's message states what was done. */
         }
         throw interruption(options.signal?.aborted ? "Canceled" : messageOf(error),

@@ -5,7 +5,7 @@ import { api, apiPath, isUnavailable, linkTo, parentOf } from "./api.js";
 import { field, formValue, runAndReportErrors } from "./dialogs.js";
 import { button, h, labelCells, setChildren } from "./dom.js";
 import { gapText, hidesAuthors, historyErrorNotice, isDeletion, loadingNotice, Log,
-    previousZxid, renderAuthor, renderTime } from "./history.js";
+    newerChangesNotice, previousZxid, renderAuthor, renderTime } from "./history.js";
 import { adminOnlyHint } from "./login.js";
 import { PAUSE_MS, undelete } from "./plans.js";
 import { escapeInvisible, formatDate, pluralize } from "./text.js";
@@ -75,9 +75,9 @@ export class DeletedNodes {
             onchange: () => this.reload() }), "Include ephemeral znodes"),
         h("button", {}, "Search"));
         this.body = h("div");
-        this.element = h("section", { class: "page", "aria-label": "Deleted znodes" },
-            h("h1", {}, "Deleted znodes"), this.form, this.body);
         this.log = new Log("/", {});
+        this.element = h("section", { class: "page", "aria-label": "Deleted znodes" },
+            h("h1", {}, "Deleted znodes"), this.form, newerChangesNotice(this), this.body);
         /**
          * The table rows, newest first, including gaps in the history.
          * @type {Deletion[]}
@@ -104,8 +104,6 @@ export class DeletedNodes {
         this.form.path.value = path ?? this.form.path.value;
         return this.reload();
     }
-
-    hide() { }
 
     reload() {
         this.log = new Log(formValue(this.form, "path"),

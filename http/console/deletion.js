@@ -17,9 +17,8 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
  */
 /** @typedef {"Deleted" | "Deleted part of" | "May have deleted"} Outcome */
 
-// The limits for undo: the znodes of one subtree, and the size of the export of
-// all subtrees, which /v1/import must accept.
-const KEPT_NODES = 20000, KEPT_BYTES = 32000000;
+// The maximum number of znodes of one subtree that are kept for undo.
+const KEPT_NODES = 20000;
 // The maximum number of znodes that are deleted in one transaction.
 const BATCH_NODES = 200;
 // The number of subtrees that are read at once. Browsers limit the connections.
@@ -47,8 +46,8 @@ async function inspectSubtree(path, kept, signal) {
 
             bytes += length;
             kept.bytes += length;
-            if (++nodes > KEPT_NODES || kept.bytes > KEPT_BYTES) {
-                throw new Error("the subtree is too large to keep in the browser");
+            if (++nodes > KEPT_NODES || kept.bytes > api.uploadMax) {
+                throw new Error("the subtree is too large");
             }
         });
 
@@ -314,7 +313,7 @@ export async function deleteNodes(paths) {
 async function recreate(nodes, status) {
     const body = new Blob(nodes.map(toFileLine));
     /* A deletion leaves the subtree ACLs in place. */
-    const query = { "no-subtree-acls": true, "keep-numbers": true };
+    const query = { "no-subtree-acls": true };
 
     try {
         await transfer("/import", { body, query }, status);

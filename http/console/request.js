@@ -18,6 +18,11 @@ export class ApiError extends Error {
          * @type {string | null}
          */
         this.quota = null;
+        /**
+         * The warnings of a failed import, copy or move.
+         * @type {string[]}
+         */
+        this.warnings = [];
     }
 }
 

@@ -12,7 +12,7 @@ from harness import named_tests
 from harness.browser import Browser, console
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
-from harness.corral_server import CorralServer
+from harness.corral_server import ADMIN, CorralServer
 from harness.corral_web import Web
 from harness.ensemble import NO_RESTART_WAIT, Ensemble
 from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG
@@ -112,6 +112,14 @@ def test_errors_name_the_path() -> None:
     equal((root('export', '/many'), root('count', '/parent')), (export, '1\n'))
 
 
+def test_a_failed_import_shows_its_warnings() -> None:
+    root('create', '-p', '/warned/taken')
+    import_file('/warned', '{"path":"/","data":"x"}\n'
+                '{"path":"/taken","data":""}')
+    page.see('skipping the data and ACL of /', '#toasts')
+    see_error('/warned/taken already exists')
+
+
 def test_a_parent_without_create_permission_returns_with_its_counter() -> None:
     export = fill(root, '/queue', 3, acl=open_to_all('drw'), sequence=1500000)
     delete('/queue')
@@ -199,6 +207,28 @@ def test_undo_keeps_the_znodes_that_exist_again() -> None:
     equal((root('get', '/again'), root('count', '/again')), ('theirs', '3\n'))
 
 
+def test_undo_does_not_take_a_timestamp_for_a_sequence_number() -> None:
+    root('create', '-p', '/backups/at-1700000000')
+    delete('/backups/at-1700000000')
+    undo()
+    equal(web('POST', '/v1/node/backups/n?sequential').json['path'],
+          '/backups/n0000000002')
+
+
+def test_undo_is_not_offered_above_the_upload_limit() -> None:
+    with CorralServer(ADMIN + 'httpMemoryMax=6000000\n') as small:
+        Cli(small.hosts)('import', stdin='\n'.join(
+            json.dumps({'path': '/big/%d' % i, 'data': 'x' * 100000})
+            for i in range(21)).encode())
+        page.driver.get('http://127.0.0.1:%d/' % small.http_port())
+        try:
+            page.open_node('/big')
+            page.choose('Delete')
+            page.see('Undo will not be available: .* too large', 'dialog')
+        finally:
+            page.driver.get(web.url)
+
+
 def test_logging_out_discards_the_undo_bar() -> None:
     root('create', '/vault', '', SHOP_ACL)
     root('create', '/vault/secret-name')
@@ -229,6 +259,16 @@ def test_one_action_restores_a_subtree_whose_root_was_recreated() -> None:
     restore_row('/app', r'/app\s+exists again, but lacks 3 descendants',
                 'create 3 znodes')
     equal(root('count', '/app'), '4\n')
+
+
+def test_the_deleted_page_announces_newer_deletions() -> None:
+    root('create', '-p', '/news/late')
+    page.go('deleted=/news')
+    page.see('No deleted znodes', '[aria-label="Deleted znodes"]')
+    root('delete', '/news/late')
+    page.see('There are newer changes', '[aria-label="Deleted znodes"]')
+    page.click('[aria-label="Deleted znodes"] .notice button', 'Refresh')
+    page.see('/news/late', '.deletions')
 
 
 def test_a_row_of_slow_deletions_is_restored_completely() -> None:
