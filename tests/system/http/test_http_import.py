@@ -192,7 +192,8 @@ def test_uploads_and_copies_are_bounded() -> None:
     with built_in('httpMemoryMax=16777216\n') as (_, api):
         equal(post(api, 'import', big)['created'], 11)
         limit = api('GET', '/v1').json['upload_max']
-        equal(post(api, 'import?to=/full', big.ljust(limit, b'\n'))['created'], 11)
+        full = big.ljust(limit, b'\n')
+        equal(post(api, 'import?to=/full', full)['created'], 11)
         equal(api('POST', '/v1/import',
                   Content_Length=str(limit + 1)).status, 413)
         equal(api('POST', '/v1/multi',
