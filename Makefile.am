@@ -22,7 +22,7 @@ BUILT_SOURCES =
 CLEANFILES =
 MOSTLYCLEANFILES =
 EXTRA_DIST = LICENSE README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md \
-	quickstart runtests \
+	quickstart runtests .python-version tests/requirements.txt \
 	contrib/docker/sidecar.yaml \
 	contrib/grafana/corral.json contrib/kubernetes \
 	contrib/prometheus/alerts.yml contrib/prometheus/alerts-test.yml \

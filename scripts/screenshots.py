@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Takes screenshots of the web console.
 
 Starts three servers on free ports, fills them with demonstration data, and

@@ -23,6 +23,7 @@ jobs:
         with:
           fetch-depth: 0 # The upgrade tests read earlier releases.
           persist-credentials: false
+      - uses: actions/setup-python@v6
       - uses: mamba-org/setup-micromamba@v2
       - name: Test
         run: |

@@ -93,10 +93,11 @@ class Terminal:
 
         self.fd, theirs = os.openpty()
         self.screen = bytearray()
+        options = root.options(TERM='xterm')
+        options['preexec_fn'] = enter
         self.process = subprocess.Popen(
             command, stdin=theirs, stdout=theirs, stderr=theirs,
-            start_new_session=True,
-            **dict(root.options(TERM='xterm'), preexec_fn=enter))
+            start_new_session=True, **options)
 
     def type(self, keys: bytes) -> None:
         os.write(self.fd, keys)

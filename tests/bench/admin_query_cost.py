@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how administrative queries affect the p99 latency of other clients.
 
     tests/bench/admin_query_cost.py [QUERY...]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how backups affect the p99 latency of other clients.
 
 Three servers receive 5,000 sets per second. Short runs without and with

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A server that was away comes back: how long it takes, and what it costs the
 others meanwhile; Corral against Apache ZooKeeper in one run.
 

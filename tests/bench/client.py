@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """libcorral, the drop-in and Apache's C client, one connection each,
 alternately on the same Corral server. A ZooKeeper server would be the
 bottleneck, and would hide most of the difference between the libraries.

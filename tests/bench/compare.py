@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that corrald is at most 5% slower than another build.
 
     tests/bench/compare.py --against OLD_CORRALD            8 minutes

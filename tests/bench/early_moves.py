@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures early moves under load, and their cost when no server has failed.
 
   faults     Writers send 10,000 writes/s in each event of silent_server.py.

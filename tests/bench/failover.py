@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What losing the leader of three servers costs: the longest time without an
 acknowledged write, over all connections, when it is killed, stopped cleanly or
 frozen, under a fixed rate of writes. Each acknowledged write is looked for at

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how long one identity's requests wait behind the load of another.
 
 A noisy identity opens thousands of connections to one of three servers. It

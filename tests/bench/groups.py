@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the cost of a large group with the library of an installed release.
 
 Each subscriber has a session on one of three servers of this build. The script

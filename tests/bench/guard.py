@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how soon the next waiter acquires the lock of a killed holder, with
 and without `corral guard`, and the cost of the guard's relay.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the overhead of the history on one server, and its query latency.
 
     history_costs.py [--only PART[,PART]]
@@ -270,7 +270,7 @@ def with_subscribers(args: Any, whole: Optional[bool]) -> List[float]:
                      else below(wire, KEYS))
             first = wire.must('sync', path='/').zxid
         ours, theirs = multiprocessing.Pipe()
-        process = multiprocessing.Process(
+        process = multiprocessing.get_context('fork').Process(
             target=subscribe, args=(server.address, paths, theirs),
             daemon=True)
         process.start()

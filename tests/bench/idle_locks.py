@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures what idle lock holders cost an ensemble of three servers.
 
 Each holder has its own session and lock, and sends only what libcorral needs

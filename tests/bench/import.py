@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the time and memory of moving a large tree to ZooKeeper and back.
 
 The script fills a corrald and exports its tree with corrald --export. Apache

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the instructions per request of corrald and an older build.
 
 callgrind, which is part of valgrind, counts the instructions of a whole

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how one large operation affects the writes of other clients.
 
 Three servers receive writes at a fixed rate, first alone and then during one

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares two builds of corrald on a million znodes, in alternating rounds.
 
 Each build has three servers. The rounds of a load are summed, so that the

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures three servers whose clients send one request at a time.
 
     light_load.py [--apache] [--against OLD_CORRALD]

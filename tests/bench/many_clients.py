@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the servers' CPU time for large groups, many clients with one
 request each, and short sessions. The products run in alternating rounds.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how long membership changes interrupt a fixed rate of writes.
 
 The figure is the longest time without an acknowledged write on any connection.

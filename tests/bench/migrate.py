@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the interruption when Corral replaces a live ZooKeeper ensemble.
 
 Fifty clients (kazoo, Java and libcorral) hold locks and ephemeral znodes, set

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how monitoring affects the p99 latency of sets on three servers.
 
 The monitoring load has three parts:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Thousands of sessions lose their server at once and go on elsewhere: how long
 until each is resumed, of Apache and of Corral.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how a noisy identity affects the latency of a quiet identity.
 
 The noisy ("loud") identity has 1,000 connections, or 10 in the cases whose

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures locks, queues, group membership and barriers: libcorral on three
 Corral servers, compared with Curator and kazoo on three ZooKeeper 3.9 servers.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares two builds of libcorral in the workloads of recipes.py. Both builds
 use the same driver and the same three servers.
 

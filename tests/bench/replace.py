@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the pause when Corral replaces ZooKeeper one server at a time.
 
 A kazoo and a Curator client write while three ZooKeeper 3.9 servers are

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures a release of Corral, ZooKeeper and etcd in one run, and regenerates
 docs/reference/performance.md and the table in README.md.
 

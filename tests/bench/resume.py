@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the cost of resuming sessions without a gap.
 
   buffer    the CPU time and the memory of three servers under pipelined

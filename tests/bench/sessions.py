@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the cost of 100,000 idle sessions, and the time they take to move.
 
 The first part measures the memory and CPU time that one server needs for

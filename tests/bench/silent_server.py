@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how long applications pause when their server fails silently.
 
 Each row is a shortened trial of the continuity test, and has its requirements

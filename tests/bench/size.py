@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how the costs of one server grow with the number of znodes.
 
     tests/bench/size.py [--sizes 1000000,10000000] [--against OLD_CORRALD]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares Corral with ZooKeeper when all disks or all links are slow.
 
     tests/bench/slow.py [--only rtt-500,sync-4,freeze-60] [--jobs 4]

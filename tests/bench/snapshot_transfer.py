@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how an empty server synchronizes from a snapshot under load.
 
 The snapshot has ten million znodes, and the other two servers handle 2,000

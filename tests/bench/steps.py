@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the longest step of the event loop that each client operation can
 cause, with the requests of tests/harness/expensive_requests.py.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures loads that last long enough to include the servers' background
 work, such as checkpoints, snapshots and the deletion of files.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the costs of the default configuration against their targets.
 
     tests/bench/targets.py

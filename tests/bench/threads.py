@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how much work client threads take over from the event loop.
 
 Client threads do not reduce the total CPU time, so they help only if the event

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares corrald and Apache ZooKeeper (Netty) with mutual TLS, in
 alternating runs. The script also measures how new TLS connections affect the
 p99 latency of other clients of corrald."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that 50,000 watchers of one znode are notified without a
 disconnection while each of three servers is limited to a tenth of a core.
 

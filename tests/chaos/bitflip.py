@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Damage is named, never served.
 
     bitflip.py [--part N]     N: each N-th of the offsets only (1 = all)

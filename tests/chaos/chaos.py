@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A whole ensemble, clients that write down what they see, and faults of every
 kind for some time; then everything is mended, and what was seen must be what a
 correct service could have answered.

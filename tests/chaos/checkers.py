@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Judges the histories of a chaos run.
 
     violations, counts = check(directory, final)

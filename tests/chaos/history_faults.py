@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the history of three real servers under faults.
 
 A point-in-time query must return what ordinary reads returned at that time,

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Load of every kind on one corrald for some time, half of it over TLS, with
 and without client threads: what the thread sanitizer watches. Ends 0 when the
 server lived, answered all, and stopped cleanly.

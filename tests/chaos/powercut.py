@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Nothing acknowledged is lost when the power goes.
 
     powercut.py kills [--count N] [--seed S]   kill -9 at random moments, and

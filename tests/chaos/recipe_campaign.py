@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the guarantees of the recipes during partitions, kills and pauses.
 
 Programs that use libcorral run against three voters and an observer, each in

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Corral's recipes under faults: eight worker processes (tests/client-worker) a
 run on an ensemble of three, of Corral or of Apache ZooKeeper. Servers and
 workers are killed and paused, connections cut at every point.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A member that lost its data is a member again only with a whole copy.
 
     recover.py [NAME...] [--seed S]

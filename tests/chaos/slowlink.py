@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What one node sends, held for a while and some of it lost: the latency and
 loss of a long way, without a module of the kernel's that many lack (netem).
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Are the power-cut and corruption tests any good? Each deliberate bug of
 store/ (tests/mutants) is built in and must be found by the test that is
 named here.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The checks of recipe_campaign.py accept correct histories and reject wrong
 ones. test_recipes_check.py covers the checks of queues and barriers."""
 

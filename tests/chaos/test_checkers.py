@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The checkers of the chaos runs, checked: by hand-made histories that break
 one promise each and look-alikes that break none, by histories of a model with a
 deliberate bug, and the two judgements of a register against each other and

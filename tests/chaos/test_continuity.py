@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that ordinary applications keep working during ordinary failures.
 See continuity/README.
 

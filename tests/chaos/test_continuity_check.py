@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the continuity test derives and judges its figures correctly."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that Porcupine, with our model, rejects wrong histories."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The checkers of the recipes' fault runs, checked: histories made by hand that
 break one promise each, look-alikes that break none; and the proxy, which must
 cut where it says."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Concurrent client processes on an ensemble, whose histories checkers.py
 judges.
 

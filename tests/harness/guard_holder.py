@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An application that is unaware of the guard. It holds an ephemeral znode
 until its input ends or it is killed.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Finds out which public names the built programs have.
 
 Most names are tried on the running programs, so the result depends neither on
@@ -8,7 +8,7 @@ are looked up among the string constants of the programs and of the source.
 
 To record a release, set CORRAL_BUILD to its build directory and run:
 
-    PYTHONPATH=tests /usr/bin/python3 tests/harness/interface.py SOURCE_DIR \\
+    PYTHONPATH=tests python3 tests/harness/interface.py SOURCE_DIR \\
         >tests/released/VERSION/interface.txt
 
 SOURCE_DIR only supplies the names to try."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the simulated disk on which the power failure tests rely."""
 
 import os

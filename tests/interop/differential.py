@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Same requests, same answers: drives Apache ZooKeeper and corrald with one
 seeded random sequence at byte level and compares everything that comes back.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The real ClickHouse client uses Keeper's protocol extensions on Corral.
 
     [LONG=yes] [CHDB=DIRECTORY] test_clickhouse.py

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests ClickHouse at the request limits, with restricted ACLs, and during a
 live migration from ZooKeeper.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Real clients against corrald: kazoo, Apache's Java shell, Apache's C shell.
 Each creates, reads, watches and locks (or does what a lock is made of)."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """libzookeeper_mt and libzookeeper_st, ours, in the place of Apache's: the same
 symbols, the same header, the same behaviour of programs that know nothing of it
 - Debian's cli_mt and load_gen as they are, and two of ours that call every

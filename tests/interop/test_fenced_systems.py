@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """ClickHouse and Patroni (with PostgreSQL) work normally under a subtree ACL,
 and need only credentials to do so. They also recover when the quota is
 exhausted, when each Corral server is killed in turn, and when Patroni's

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Apache's Java client (java/Client.java, driven by lines) against an ensemble
 whose servers die: it keeps its connection through an election, its session
 moves, its watches are set again. kazoo keeps its connection beside it.

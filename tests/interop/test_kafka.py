@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs Apache Kafka 3.9, the last release that stores its state in ZooKeeper,
 on three Corral servers. While the servers and Kafka's controller are killed,
 no acknowledged message may be lost, and no running broker may lose its

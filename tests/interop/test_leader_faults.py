@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Busy clients on the surviving servers do not notice a leader change.
 
 libcorral, Apache's C and Java clients, and kazoo write through every server of

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs many contenders for libcorral's default lock, mixed in turn with
 Curator, kazoo and an earlier release of libcorral. Each holder checks that it
 is alone and that the fencing tokens increase, and every contender must finish.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a lock stays exclusive after the sequence numbers of its path
 have overflowed on Apache ZooKeeper."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Unmodified clients behind corral proxy do not notice restarts and crashes.
 
 Curator holds 30 latches, and the clients of harness/busy_writers.py read and

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs kazoo's tests from test_suites.py, and the programs for Apache's C
 client from test_dropin.py, through corral proxy. The results must be the same
 as without the proxy. The exit status is 77 without LONG.

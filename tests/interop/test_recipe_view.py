@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the CLI, the HTTP API and the console describe the recipes of
 real libcorral, kazoo and Curator clients correctly."""
 

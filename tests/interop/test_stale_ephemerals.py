@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Kills Apache Kafka 3.9 and ClickHouse 18.16, and restarts them immediately.
 Without corral guard, they find the ephemeral znodes of their previous run.
 Under the guard they do not, even if the guard is killed with them.

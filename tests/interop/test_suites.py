@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the instructions in docs/develop/other-clients.md for test suites
 that start ZooKeeper. The recipe tests of kazoo and Curator run on ZooKeeper
 and then on Corral, and their durations are printed. Every test that passes on

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the metrics that Zabbix's template "Zookeeper by HTTP" (version 7.2)
 reads from /commands/monitor and /commands/connections."""
 

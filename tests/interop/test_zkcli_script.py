@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """zkCli.sh gives the results of ZooKeeper's script, and stores the same data.
 
 ZooKeeper's script runs against ZooKeeper, and Corral's against Corral. Corral

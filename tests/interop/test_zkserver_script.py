@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """zkServer.sh behaves like ZooKeeper's script, and the health checks behave
 like those of ZooKeeper's images."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks for dependency cycles between the files of a directory, because files
 in a cycle can only be understood together. The call graph is built from the
 symbols of the object files. No cycle may contain more files than its

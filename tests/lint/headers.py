@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the public headers are compatible with those of the baseline
 release, which come from the Git history. Option structs may only grow at the
 end, enums may gain constants, and all other declarations must be unchanged,

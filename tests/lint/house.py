@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Prints code size metrics, with one column for each git revision or
 directory. The default is the working tree.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that static functions are defined before their callers. A forward
 declaration is allowed only for mutually recursive functions.
 Usage: order.py SOURCE_DIR"""

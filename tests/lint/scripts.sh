@@ -20,12 +20,12 @@ shell=$(grep -rIlE --exclude-dir='build*' --exclude-dir=.git --exclude='configur
 # shellcheck disable=SC2046,SC2086 # word splitting is intended
 {
     # Reject file names such as copy.py, which would shadow a standard module.
-    /usr/bin/python3 -c 'import pathlib, sys
+    python3 -c 'import pathlib, sys
 hide = [p for p in sys.argv[1:] if pathlib.Path(p).stem in sys.stdlib_module_names]
 sys.exit("named like a module of Python: %s" % hide if hide else 0)' $python || failed=1
     shellcheck -x $shell || failed=1
     flake8 --isolated $typed || failed=1
-    /usr/bin/python3 -m pyflakes $(grep '\.py$' $older) || failed=1
+    python3 -m pyflakes $(grep '\.py$' $older) || failed=1
     MYPYPATH=tests:tests/bench:tests/chaos mypy --cache-dir=/dev/null \
         --no-error-summary --ignore-missing-imports --follow-imports=silent \
         --disallow-untyped-defs --disallow-incomplete-defs $typed || failed=1

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks members.pml with spin. Every search is exhaustive, and a search that
 reaches a limit fails."""
 

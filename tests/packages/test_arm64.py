@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that Debian's cross compiler builds Corral for arm64 without
 warnings, and runs the unit tests under qemu. This finds bugs that are caused
 by an unsigned char type, different alignment or different system calls, but

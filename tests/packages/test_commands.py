@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the README's two commands in a fresh clone on a minimal Debian system:
 ./quickstart with the examples that follow it, and ./runtests. Then runs
 tools/container/image.py as described in docs/operate/containers.md.

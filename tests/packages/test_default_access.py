@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks who can read and do what under default settings, through every way
 into a server. Each deployment runs on its own machine (see machines.py).
 

@@ -66,6 +66,7 @@ class Terminal:
         return str(next_line(self.process, 'the example')).rstrip('\n')
 
     def is_silent(self) -> bool:
+        assert self.process.stdout
         return not select.select([self.process.stdout], [], [], 0)[0]
 
     def finish(self, typed: Optional[str] = None) -> str:

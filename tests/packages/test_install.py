@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What `make install` leaves is enough for a user: pkg-config finds it, an
 example and the README's first program compile and run, shared and static, the
 headers stand alone in C and in C++, and the shared library exports its own

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the Debian packages in an isolated Debian system. The packages are
 built and installed, and the server is started as its systemd unit specifies.
 They are then upgraded and rolled back while a session is open, and finally

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the error handling of contrib/kubernetes/corral-pod, which needs no
 cluster. The tests in tests/real cover its behavior on Kubernetes.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the parts of scripts/release that need no compiler: signatures,
 checksums, refusals and the hosted CI workflow. Each case builds the chart in a
 small copy of the repository. tests/real/test_release.py builds everything."""

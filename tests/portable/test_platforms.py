@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds and runs Corral with other C libraries and without its optional
 parts. The musl test uses the corrald in CORRAL_BUILD as its server.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the memory tests on cgroup v2, which charges socket buffers to the
 server. A virtual machine makes this independent of the host's cgroup version.
 

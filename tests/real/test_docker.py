@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the image on a real Docker engine, in place of ZooKeeper's official
 image, Bitnami's and Confluent's.
 

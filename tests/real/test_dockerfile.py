@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds the Dockerfile on a real Docker engine, with a base image that
 debootstrap has made, and runs the result.
 

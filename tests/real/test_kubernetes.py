@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the chart and the manifest on a real three-node Kubernetes cluster,
 under the "restricted" Pod Security profile.
 

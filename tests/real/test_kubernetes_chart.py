@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the values of the Helm chart, and the safeguards for updates, on a
 real Kubernetes cluster.
 

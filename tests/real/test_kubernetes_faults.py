@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Loses and restores pods, nodes and volumes at random on a real Kubernetes
 cluster. Any number of them can be lost at once, including all.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Changes the image of StatefulSets that follow Bitnami's chart and Altinity's
 manifests, while Curator and kazoo hold locks and write through the Service.
 Each case reports the downtime of pods 0, 1 and 2, and the pause of the writes.

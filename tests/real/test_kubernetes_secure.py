@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Operates an installation that requires TLS and SASL on a real Kubernetes
 cluster: scaling from 1 to 3, 5 and 3 pods, rolling updates, an update while a
 pod is down, and scheduled backups, one of which is finally restored.

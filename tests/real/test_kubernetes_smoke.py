@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Starts the image and the chart on a real three-node Kubernetes cluster, and
 replaces the leader's pod while a client is writing. This is the only cluster
 test that is short enough for every run.

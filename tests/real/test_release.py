@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds all artifacts of the current commit with a throwaway key, verifies
 them, and upgrades to them from the Debian packages of the baseline release.
 

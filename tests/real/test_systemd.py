@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs corral.service, corral guard and corral lock under a real systemd.
 
 Run as root: tests/real/test_systemd.py [TEST...]"""

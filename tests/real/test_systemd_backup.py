@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the crontab line and the archive setup of the manual under a real
 systemd.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs corrald --join with corral.service under a real systemd.
 
 Run as root: tests/real/test_systemd_join.py [TEST...]"""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Changes only the directory of zkServer.sh in ZooKeeper's unit, on three
 machines with a real systemd, while Curator and kazoo hold locks and write.
 

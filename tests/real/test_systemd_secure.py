@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Follows docs/operate/secure-ensemble.md on three machines with a real
 systemd and cron, while the page's C, Go, kazoo and Curator examples write.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Freezes the data that a release stores, in VERSION/stored.tar.xz.
 
     PYTHONPATH=tests tests/released/freeze.py VERSION

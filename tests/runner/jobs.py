@@ -15,7 +15,7 @@ import suites
 from job import (LONG_TIMINGS, OUT, ROOT, TIMINGS, UNKNOWN_TIMING, Job, Timing,
                  read_timings)
 
-PYTHON = '/usr/bin/python3'  # Debian's modules, such as kazoo, belong to it.
+PYTHON = os.path.join(OUT, 'venv', 'bin', 'python3')
 
 # The unit test programs that use real sockets and clocks. All other programs
 # are deterministic, so a failure there is never retried.

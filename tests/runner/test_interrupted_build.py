@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that scripts/testbuild.sh recovers after a build has been killed."""
 
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests of the runner. They need no build and start no servers."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs fresh seeds on all cores for a given amount of CPU time.
 
     scripts/testbuild.sh gcc tests/corral-sim

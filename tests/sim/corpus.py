@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replays or refreshes corpus.txt, the simulator's regression corpus.
 
     tests/sim/corpus.py                  replay the corpus

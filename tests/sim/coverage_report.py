@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how much of the core and the store the simulator alone executes.
 
     scripts/testbuild.sh coverage tests/corral-sim

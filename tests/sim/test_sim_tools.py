@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests branching, the regression corpus, campaigns and the coverage report.
 
 The tests must not depend on what a particular seed does, because that changes

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral gives up with a useful message if no server grants a session."""
 
 import time

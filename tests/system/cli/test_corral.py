@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral's commands on nodes, as people and programs call them: against
 Corral, and what matters most against Apache ZooKeeper, too."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral's recipes: commands that run while something is held, and not a moment
 longer."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral at a terminal, from a pipe, and with bash."""
 
 import json

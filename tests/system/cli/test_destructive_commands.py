@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that corral does not destroy files, overwrite znodes or lock out
 their owners when a command line is ambiguous."""
 

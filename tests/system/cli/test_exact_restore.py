@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """undo, revert and import restore znodes exactly, and in several transactions
 if necessary."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that corral export and import copy a subtree faithfully, and that
 corral accepts text files in the formats in which editors save them."""
 

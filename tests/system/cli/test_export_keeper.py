@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the CLI and the HTTP API refuse to export from ClickHouse Keeper.
 A proxy in front of a Corral server stands in for Keeper."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral find, corral du and their HTTP equivalents on Corral and on
 Apache ZooKeeper, where they must read every znode. kazoo creates the trees."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the change feed (corral subscribe, GET /v1/changes, examples/follow.c)
 with server crashes, discarded history and unreadable znodes. With LONG=yes, a
 subscriber stays disconnected for a minute."""

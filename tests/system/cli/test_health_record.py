@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the answers of corral status with the recorded answers.
 
 After an intended change, run this script with UPDATE=yes in the environment,

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral log, --at, diff, undo, revert and log --redact on real servers.
 kazoo makes the changes."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that corral status, mntr and /metrics report the history's retention
 window, size and gaps."""
 

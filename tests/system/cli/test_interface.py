@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that every public name of the baseline release still exists, unless
 its removal was intended. Additions are allowed. The names are in interface.txt
 and removed.txt in tests/released/VERSION."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests invisible characters in znode names. The CLI and the web console must
 escape the same characters, including all that Unicode defines as invisible."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that every command of corral prints only JSON with --json, on both
 standard output and standard error. A new command fails here until it has a row
 in the table."""

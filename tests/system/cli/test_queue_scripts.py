@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral queue put --lines, and the connection settings that corral
 passes to the commands that it runs."""
 

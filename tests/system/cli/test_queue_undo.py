@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The recovery of a deleted queue does not repeat finished jobs."""
 
 from typing import Iterator, List

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests "corral recipe" with unusual layouts, and "corral queue requeue".
 tests/interop/test_recipe_view.py covers the usual layouts."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests listing and closing sessions on an ensemble of three servers, through
 the CLI, the HTTP API and the two operations of the wire protocol."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the per-user configuration file of corral: its location, syntax and
 precedence, and that its credentials reach only the servers that it names."""
 

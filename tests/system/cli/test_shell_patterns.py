@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the shell patterns of docs/develop/recipes.md."""
 
 import contextlib

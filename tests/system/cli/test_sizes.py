@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks du with long names, and import with large sequence numbers."""
 
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks what corral status reports, and what it sends to the servers."""
 
 import os

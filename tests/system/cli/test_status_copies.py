@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral status reports failing archives, and the servers that are connected
 without being members."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the warning of corral status for a voter that accepts clients only on
 a loopback address. Network namespaces serve as separate machines."""
 

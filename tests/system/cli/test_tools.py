@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral-bench and corral-dump as a user calls them."""
 
 import json

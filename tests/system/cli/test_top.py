@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how corral top and GET /v1/load report request rates, latencies and
 the busiest clients, on an ensemble in which one client sends most requests."""
 

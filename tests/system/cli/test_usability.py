@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the help of corral and its generated reference, the accepted forms of
 durations and zxids, the confirmation of a redaction, and that errors name
 their cause."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral usage on an ensemble that three teams share. One team has an
 enforced subtree ACL."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks how servers report why they are not serving, and how corral status
 diagnoses each state.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """corral watch reports a gap if, and only if, events cannot be replayed."""
 
 import contextlib

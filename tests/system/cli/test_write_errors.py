@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A command that cannot write its output fails, and loses nothing."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Calls every public function of libcorral and of the drop-in libraries with
 NULL for each pointer, in a child process, and on a canceled thread.
 

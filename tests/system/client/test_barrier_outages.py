@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests barriers during outages, session renewals and interruptions."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Programs and scripts that follow the manual of the baseline release keep
 working. test_examples.py runs the programs of that release's examples/.
 

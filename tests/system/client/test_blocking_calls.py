@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that every blocking call of libcorral returns when the client reports
 the session as lost, with the server killed and with the server frozen. Each
 call is made once before the state becomes LOST, and once afterward. The calls

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Uses examples/mirror.c to test that a cache reads only the changes after a
 disconnection, and then matches the tree. LONG=yes selects a larger tree and
 more seeds."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the barriers and double barriers of the C client, including
 interoperation with kazoo and connection losses during an operation."""
 

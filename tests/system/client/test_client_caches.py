@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the caches of the C client track a subtree through changes and
 connection losses."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the counters of the C client in the layouts of kazoo and Curator. Each
 addition is applied exactly once, wherever the connection breaks."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The client library against servers that cannot be trusted: random, truncated,
 oversized, reordered and wrong answers, silence, slowness. It never crashes or
 hangs, calls each callback once, and its memory stays within bounds.

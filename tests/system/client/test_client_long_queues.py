@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests of long queues in the C client: the requests, notifications and bytes
 that a take costs, and the order of the items when the consumer's sorted view
 of the queue misses events. A consumer keeps such a view only if the server

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests group membership and group watches in the C client, including
 interoperation with kazoo, connection losses during an operation, and session
 expiration."""

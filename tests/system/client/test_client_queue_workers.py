@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests of queues with many consumers in the C client: the cost of an item,
 the tickets that divide the items, stalled consumers, and calls that are
 pending when the session is lost.

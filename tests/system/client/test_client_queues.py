@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the queues of the C client: the order of items, sharing a queue with
 kazoo, connection losses during an operation, consumer crashes, session
 expiration and leader failures."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a lock holder keeps its lock for as long as the leader confirms
 its session, however slow the disks are. tests/chaos tests the opposite case,
 in which the leader is unreachable."""

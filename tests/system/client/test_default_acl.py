@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The default_acl option protects every znode that a client creates without an
 explicit ACL, on both Corral and Apache ZooKeeper."""
 

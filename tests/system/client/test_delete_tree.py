@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral_delete_tree() on both Corral and Apache ZooKeeper."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that libcorral leaves a silent server early, but only for a better
 server. Three TCP proxies represent the machines of an ensemble."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral/loop.h, which runs a client on the application's event loop."""
 
 import ctypes

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The programs of examples/, as their readers would try them: each against
 corrald and, where it is installed, against Apache ZooKeeper. There they are the
 examples of the baseline release, rebuilt with today's library.

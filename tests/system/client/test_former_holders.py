@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a client cannot write after one of its locks is gone, until it
 has acknowledged the loss."""
 
@@ -70,7 +70,7 @@ def test_every_kind_of_write_fails_but_other_calls_continue(s: Server) -> None:
                 ('delete_tree_wait', handle, data, None),
                 ('barrier_raise_wait', handle, data + '/a'),
                 ('barrier_lift_wait', handle, data)]:
-            equal(call(name, *args), LOST, name)
+            equal(call(str(name), *args), LOST, name)
             assert 'the lock %s was lost' % path in reason(), (name, reason())
         equal(s.zk.exists(data), before)
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how members, groups, caches and subscriptions recover from
 disconnections and expired sessions, and the views and watches of groups."""
 

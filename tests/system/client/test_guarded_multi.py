@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral_guarded_multi() and the watching of an election's leader."""
 
 import concurrent.futures

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how libcorral, the CLI and the HTTP API use removeRecursive,
 listWithData and large multis, on servers with and without these features."""
 

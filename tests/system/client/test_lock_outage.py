@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the calls of locks and partitions return when the client's state
 becomes LOST, and that their znodes are still deleted afterward."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the two znodes of the default exclusive lock, which must behave like
 a single contender."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the servers delete the path of an idle lock, and that Corral
 servers keep a path that kazoo or a counter has used. LONG=yes also uses Apache
 ZooKeeper and a server of the baseline release."""

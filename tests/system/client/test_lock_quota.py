@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the default description of a lock's owner never makes the lock
 fail under a byte quota."""
 

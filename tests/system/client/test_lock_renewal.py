@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests locks, elections and partitions with session renewal, in the library
 and in the CLI, and the interruption of blocking acquire calls."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that calls that are repeated from their callbacks, and commands that
 wait, use almost no CPU time in the LOST state and continue afterward."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the shortcuts that libcorral's recipes take when a znode has many
 children. Most cases add children that no recipe recognizes, so that a few
 clients are enough."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a client leaves a silent connection if, and only if, a server
 answers on a new connection."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a failure or a crash costs only the job that caused it."""
 
 import contextlib

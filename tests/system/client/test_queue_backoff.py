@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests retry delays, items that fail at once, and unreadable items."""
 
 import ctypes

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a put is ordered like any other write, puts within a multi, and
 the ACL of an item."""
 
@@ -228,7 +228,7 @@ def check_alternation(zk: Kazoo, path: str, marks: str) -> None:
     items = read_items(zk, path)
     equal([data for _, data in items], numbers(200))
     stats = [zk.exists_async('%s/%d' % (marks, i)) for i in range(200)]
-    zxids = []
+    zxids: list[int] = []
     for (zxid, _), stat in zip(items, (each.get() for each in stats)):
         zxids += [zxid, stat.czxid] if stat else [zxid]
     equal(zxids, sorted(zxids))

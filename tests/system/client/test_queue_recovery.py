@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Queues keep working after failed items, outages and expired sessions."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Counts the requests and reply bytes of libcorral's recipes with 10 and with
 500 participants, and prints the figures for each operation."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how every recipe, in libcorral and on the command line, handles an
 ACL, a subtree ACL, a hard quota, a full disk and session expiration. Each
 recipe must report the real cause, and none may hang."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restarts and crashes of servers are invisible to a libcorral program: no
 valid write fails, none is applied twice, and persistent watches receive every
 event once and in order. tests/client/restart_load.c makes the checks.

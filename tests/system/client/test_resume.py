@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that libcorral resumes a session without a gap when a proxy breaks its
 connection to a real server."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that clients leave silent servers in time, and that the handshakes
 that they abandon on the way do not take their sessions back."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral_lock_timed(), CORRAL_WAIT_FOREVER in every function that takes
 a time limit, and the memory that a time limit uses."""
 

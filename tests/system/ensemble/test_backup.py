@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral backup, the backup file and corral restore on ensembles of one
 and three servers, including concurrent writes and servers that crash during a
 restore."""

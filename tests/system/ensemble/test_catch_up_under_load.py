@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A lagging follower catches up while writers keep the leader saturated. The
 tests count the writes that overtake the follower instead of measuring time."""
 

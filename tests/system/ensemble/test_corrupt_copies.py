@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A memory error on one server reaches no backup, export or snapshot."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Damage to one of three servers loses no write and grants no lock twice.
 
 In each row of the table, one voter lags while the other two acknowledge writes

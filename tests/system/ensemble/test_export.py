@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that ZooKeeper continues from an export above every zxid that a client
 has seen. Requires Debian's zookeeper package."""
 

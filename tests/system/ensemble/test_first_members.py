@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that three standalone servers, as packages start them, can form one
 ensemble. They do so automatically if no znode was created, and otherwise
 through the commands that their messages suggest.

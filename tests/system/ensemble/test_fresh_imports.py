@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how separately imported servers form an ensemble. The ZooKeeper data
 directories are exports of a standalone server, so no JVM is needed."""
 
@@ -208,7 +208,7 @@ def test_leader_of_a_failed_switchover_does_not_erase_later_writes() -> None:
             state = bytearray(path.read_bytes())
             state[24:32] = struct.pack('>II', 3, 3)  # the epochs
             state[112:120] = bytes(8)  # The import is no longer fresh.
-            state[-4:] = struct.pack('>I', crc32c(state[:-4]))
+            state[-4:] = struct.pack('>I', crc32c(bytes(state[:-4])))
             path.write_bytes(state)
         failed.start()
         change(source, create=['/acknowledged'])

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the reports and the offline commands with hierarchical quorums."""
 
 from harness import named_tests

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests servers under common host name configurations: the server's own name
 in /etc/hosts, 0.0.0.0 in its own server line, a DNS search list, and name
 servers that fail or do not reply. The tests run in a separate network

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Makes the disk of one of three servers hang."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corrald --join without systemd: the server becomes a voter with one
 command, and a mistake leaves nothing behind.
 
@@ -45,7 +45,7 @@ class Joiner:
         self.data = self.home / 'data'
         self.file = self.home / 'zoo.cfg'
         self.ports = [e.ports.take() for _ in range(3)]
-        self.options = ['--advertise', '%s:%d:%d;%d' % (host, *self.ports)]
+        self.options = ['--advertise', '%s:%s:%s;%s' % (host, *self.ports)]
         self.prefix: List[str] = []
         self.env: Dict[str, str] = {}
         self.place = ['-d', str(self.data)]

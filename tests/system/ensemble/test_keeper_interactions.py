@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests ClickHouse Keeper's write operations in combination with failover,
 watches, the audit log, quotas, observer masters and undo."""
 

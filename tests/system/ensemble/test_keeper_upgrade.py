@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that ClickHouse Keeper's write features are advertised after a start
 and after an election."""
 

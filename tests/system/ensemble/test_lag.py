@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Gives a learner a link that is slower than the writers."""
 
 import contextlib

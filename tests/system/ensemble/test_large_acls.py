@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A checkpoint stores each large ACL once, and the ACL still reaches backups,
 the history and other servers.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a leader change is invisible to the clients of the servers that
 keep running. While the clients write continuously, the leadership is moved by
 command, and leaders are terminated and killed. No connection may be closed,

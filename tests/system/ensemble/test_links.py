@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a member of an ensemble does when it sleeps, hangs or leaves: against
 three corralds."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """After corrald --new-ensemble, no client acquires a lock while a former
 holder that cannot reach any server may still be running."""
 

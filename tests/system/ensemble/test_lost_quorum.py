@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Two of three servers are lost, and the third server starts a new ensemble.
 When the two servers return with their data, they form a quorum of the old
 ensemble but serve no clients. Instead, they resynchronize from a

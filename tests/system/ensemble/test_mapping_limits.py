@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Servers with default settings stay within RLIMIT_AS and RLIMIT_DATA."""
 
 import contextlib

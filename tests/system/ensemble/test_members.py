@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests membership changes on running servers, through `corral member` and
 through ZooKeeper's reconfig. No write is lost, no session expires, and no
 server has to restart.
@@ -169,12 +169,7 @@ def code_of(zk: KazooClient, **change: object) -> str:
 
 
 def kazoos_own(hosts: str) -> None:
-    """Runs kazoo's own reconfig tests, which need only raises() from
-    pytest."""
-    pytest = mock.MagicMock()
-    pytest.raises = unittest.TestCase().assertRaises
-    sys.modules.setdefault('mock', mock)
-    sys.modules.setdefault('pytest', pytest)
+    """Runs kazoo's own reconfig tests."""
     from kazoo.tests.test_client import TestReconfig
 
     class Own(TestReconfig):  # type: ignore[misc]

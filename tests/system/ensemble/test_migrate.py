@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests a live migration, in which Corral replicates a running ZooKeeper
 ensemble and then replaces it while clients hold locks, own ephemeral znodes,
 watch and write. Requires Debian's zookeeper package."""

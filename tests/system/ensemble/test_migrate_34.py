@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests a live migration from ZooKeeper 3.4, which does not send its
 configuration to observers. Downloads that release with Maven."""
 

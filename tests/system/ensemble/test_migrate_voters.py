@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that corral migrate finish stops a quorum of ZooKeeper's real voters,
 whatever the migrateFrom lines say. Requires Debian's zookeeper package."""
 

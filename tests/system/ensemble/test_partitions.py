@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What clients observe on the two sides of a network partition."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What strangers may do to the quorum and election ports of an ensemble that
 serves: garbage, HTTP, half-open connections, hellos that are refused, 10,000
 connections at once. The ensemble does not notice: the same leader in the same

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests servers of different releases in one ensemble: a server without a
 common peer protocol version is refused with the upgrade step, and the previous
 release follows a first membership change.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests servers that restart or resynchronize, depending on whether the
 transaction log has been purged."""
 

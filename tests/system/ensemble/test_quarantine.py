@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that corrald --quarantine protects the quorum, and that a server
 with quarantined data resynchronizes from a snapshot."""
 

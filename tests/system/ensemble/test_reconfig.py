@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests ZooKeeper's reconfig through the C client: incremental changes,
 complete member lists, the removal of the server to which the client is
 connected, and the rejection of unauthorized clients.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Locks stay exclusive after a recovery from older data: fencing tokens do not
 go backward, sessions do not resume, and change feed cursors are rejected."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A recovery needs one command on one server. corral status names that server,
 the other servers rejoin while they keep running, and one command promotes
 them."""

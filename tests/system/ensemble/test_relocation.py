@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Clones, moves and restores the data of one server and of all servers, with
 each kind of membership. The original ensemble is never affected, and the data
 is served either at once or after the command that the server recommends."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replaces real ZooKeeper servers with Corral one at a time, while Curator and
 kazoo hold locks and write. Each case reports the pause of the writes."""
 

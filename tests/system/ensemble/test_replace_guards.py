@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests what a server refuses, accepts and reports while it replaces a real
 ZooKeeper server. test_replace_mistakes.py combines the mistakes at random."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replaces real ZooKeeper servers under load, and makes one random mistake.
 
 The operator continues whenever a server answers ruok. If a server exits or

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An election that depends on a restarted voter waits for absent voters."""
 
 import os

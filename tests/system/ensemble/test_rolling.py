@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """All servers of an ensemble are upgraded one after the other, put back to the
 last release, and upgraded again, under load from kazoo and corral-bench
 clients: no session is lost, and no operation fails other than by a lost

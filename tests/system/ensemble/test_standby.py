@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Fails over from three voters to three observers in a standby region, and
 checks what happens to the writes that the chosen observer does not have."""
 

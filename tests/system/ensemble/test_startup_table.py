@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Starts one server with every combination of zoo.cfg, data and membership
 files, and compares what the server does with startup_table.txt. The other
 servers are only listening sockets, so no result depends on an election.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Ensembles whose members are maintained in zoo.cfg. The ensemble records its
 voters and their disks by itself, and follows edits of the server.N lines.
 

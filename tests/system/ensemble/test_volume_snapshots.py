@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restores snapshots of dataDir and dataLogDir that were taken at different
 times, starts the servers, and follows their advice."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Changes one bit in a server's memory, and checks that only that server gives
 up its data."""
 

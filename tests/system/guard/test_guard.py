@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that corral guard closes the sessions of a terminated program
 immediately, and never closes those of a running program. Runs on both Corral
 and Apache ZooKeeper.

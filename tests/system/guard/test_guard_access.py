@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests TLS and authentication. corral guard adds both for a program that has
 neither, and both are used to close the session of a terminated program. Runs
 on Corral and ZooKeeper servers that require a client certificate and

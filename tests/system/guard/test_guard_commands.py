@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that when corral lock or a similar command is killed, every process
 that it started terminates, and the session is closed immediately afterward.
 Runs on both Corral and Apache ZooKeeper."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests libcorral's state_file and helper options. The sessions of a
 terminated C program are closed immediately or at its next start, and those of
 a running program are never closed. Runs on both Corral and Apache

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Six `corral lock PATH -- COMMAND` processes contend for one lock, and are
 killed at random times: while they connect, wait, start their commands or hold
 the lock. No command may start while a process of another command is running.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that corral proxy hides the failure of a server from its clients, and
 never hides the loss of a session. tests/unit/guard/test_mediator.c covers the
 individual packets."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that servers behave the same through the relay of corral guard as over
 a direct connection. test_guard.py covers stalled servers and other users.
 

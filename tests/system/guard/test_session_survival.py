@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a running client never loses its session under corral guard. This
 file has the cases that need an ensemble or many rounds, and test_guard.py has
 the rest.

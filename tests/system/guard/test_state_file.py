@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the guard's state file when other programs write it, when it is copied
 or malformed, and after a power failure."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks how the commands that take "-- COMMAND" forward signals, and that
 they release what they hold only after a stopped command's last process.
 The test names call these commands, such as corral lock, "wrappers".

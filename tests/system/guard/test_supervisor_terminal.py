@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks terminal access and job control for the commands that take
 "-- COMMAND". Where flock(1) behaves the same way, it runs as a reference.
 The test names call these commands, such as corral lock, "wrappers"."""

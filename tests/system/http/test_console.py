@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the console as a user would, on a Corral ensemble and on an Apache
 ZooKeeper ensemble: browsing, editing, and concurrent changes by another
 user."""

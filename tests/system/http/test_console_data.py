@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the console copies, moves, deletes and imports subtrees
 completely, or reports what it has omitted."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the console's editor changes only the bytes that the user edited,
 and never loses typed text. LONG=yes edits about a thousand random values."""
 

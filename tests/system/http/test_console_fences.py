@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests subtree ACLs in the console. The superuser creates one in dry-run
 mode, and then enforces, edits and removes it. Other users are told that they
 lack permission."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the console displays the same health as corral status."""
 
 import contextlib

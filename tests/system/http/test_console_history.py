@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the history in the console: the timeline of a znode, the list of
 deleted znodes, undo and restore, and the messages that appear when the history
 cannot answer a query."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the console's diagnostic views: the load that the servers have
 recorded, the sizes of subtrees, and the search form."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how users find and select znodes in the console, on a wide screen and
 on a phone: lists of children, search and path completion."""
 

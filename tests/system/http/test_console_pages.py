@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the console's URLs and window titles, padlocks, JSON diffs and Usage
 page."""
 

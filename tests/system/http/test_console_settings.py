@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that an edit in the console does what it says, and that the ACL tab,
 the Quota tab and the Usage page report the right causes and figures."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the console's Copy, Move, Import, Undo and Restore do what they
 say, and report what they have done if they fail."""
 

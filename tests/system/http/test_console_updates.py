@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the console's views follow the servers, and that a page reports a
 lost server and the age of its data."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the HTTP API of corral web: every example in
 docs/reference/http-api.md, and the behavior that http-routes.md describes."""
 

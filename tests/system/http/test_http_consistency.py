@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that equivalent ways to call the HTTP API have the same results."""
 
 import json

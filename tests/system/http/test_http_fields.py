@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Sends every HTTP API call with each parameter, key and header misspelled,
 duplicated, of the wrong type or missing. Each such request must be rejected
 with a message that names the field, and must change nothing. The calls and

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the history through the HTTP API: logs, point-in-time reads, diffs,
 plans, redaction, and the responses of servers that lack the requested
 history."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests POST /v1/import and POST /v1/copy. The cases of test_export_import.py
 also run here, with each import sent through HTTP."""
 

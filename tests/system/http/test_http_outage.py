@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests what HTTP clients see while their server has no leader or stops."""
 
 import http.client

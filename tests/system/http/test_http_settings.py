@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the hashing of ACL passwords, the quotas that cover a path, and the
 usage report, on a server's own HTTP port."""
 

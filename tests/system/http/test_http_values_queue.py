@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the gateway's queue of GET /v1/children/PATH?values requests."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Calls every operation in docs/reference/openapi.json on a running server,
 and checks the requests and responses against the schemas in that file.
 tests/lint/openapi.py compares the file with the route table."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the exact output of the administrative queries (sessions, load, find,
 du and health) for unprivileged callers, invalid arguments, concurrent callers
 and clients with unusual names."""

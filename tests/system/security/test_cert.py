@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corral cert and the option --tls-dir. The openssl command checks the
 certificates independently."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs each kind of client connection with each way of naming a server. No
 connection may expose its password, and each must refuse a revoked server."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that corrald --export names the protections that ZooKeeper ignores,
 and that ZooKeeper requires TLS with the settings that the export prints."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the HTTP port and the configuration file expose no more than the
 operator asked for."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests subtree ACLs from an operator's point of view: corral subtree-acl and
 /v1/fences, their interaction with quotas, and their handling in copies,
 backups and exports."""

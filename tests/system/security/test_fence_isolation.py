@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that an outsider can neither observe nor modify a subtree that a
 subtree ACL protects. There is a row (see harness/outsider_rows.py) for each
 operation of the client protocol, route of the HTTP API, four-letter command

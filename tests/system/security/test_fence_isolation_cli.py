@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that no command of corral lets an outsider observe or modify a
 subtree that a subtree ACL protects. Each command needs a row (see
 harness/outsider_rows.py), so a new command fails here until it has a row.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that kazoo, Apache's Java client, Curator and corral need only
 credentials to work normally under a subtree ACL. The quota is then exhausted,
 and each server is killed in turn. Sessions, locks and watches survive, and

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the history reveals nothing that a read would not reveal, and
 shows the author of a change only to administrators. Each test hides a secret
 in its own subtree, and runs every query for every later zxid."""

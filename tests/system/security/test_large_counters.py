@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Sequence counters above 31 bits need ADMIN permission, can be imported, and
 are named when an export to ZooKeeper truncates them."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the operator socket with corrald and corral.
 
 The script runs in private mount and network namespaces, so that it can use

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that no command sends a password unencrypted if the configuration file
 asks for TLS, however the server is named."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that replaced and deleted values are private with default settings,
 and that subscribers still receive every change from their start.
 

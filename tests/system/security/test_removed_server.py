@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that a removed server receives nothing more while it keeps running."""
 
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that servers reject unusable renewals, and that unusual configurations
 that work can still start and be renewed."""
 

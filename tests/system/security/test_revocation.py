@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that revoked keys lose their open connections and cannot reconnect,
 while other clients and servers keep working."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how clients find and reload their list of revoked keys. For each kind
 of client and each way of naming a server, see test_connection_kinds.py."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that an application cannot become an administrator by changing the
 ACL of the root, and who may change that ACL."""
 

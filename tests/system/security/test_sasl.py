@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests SASL with corral and with unmodified clients: kazoo, and Apache's Java
 shell with a password, a keytab or tickets from kinit. The tests start their
 own KDC."""

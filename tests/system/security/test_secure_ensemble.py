@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Uses rolling restarts to give a running ensemble a shared secret and to move
 its servers from plaintext connections to mutual TLS. No session may be lost,
 and unauthenticated peers must be rejected.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that an installation that followed the guide "Setting up a secure
 ensemble" of the baseline release upgrades without an edit. Requires LONG."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests quotas and subtree ACLs on three servers with a raw protocol client.
 They must be enforced for pipelined requests, on every server, and after all
 servers have been killed."""

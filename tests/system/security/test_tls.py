@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests TLS for clients: compatibility with unmodified clients, authentication
 by certificate, rejection of untrusted clients, and certificate rotation while
 clients are connected.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the key tlsDir on the client and peer ports: who may connect, who may
 write, the errors for unusable directories, and the rolling restarts that
 secure a running ensemble."""

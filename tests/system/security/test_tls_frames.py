@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that clients which wait with select() receive every frame over TLS.
 
 Such a client misses a frame that shares a TLS record with the previous frame

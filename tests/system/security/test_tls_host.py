@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that a program can call exit() and fork() while libcorral's threads
 are using OpenSSL."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the HTTP port of a server whose clients use TLS, and the warning about
 required authentication that admits every client."""
 

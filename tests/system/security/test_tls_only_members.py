@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A membership change opens no plaintext port on servers that accept only
 TLS."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests TLS and SASL in corral, corral-bench, libcorral (with its own thread
 and on an event loop) and both drop-in libraries. All tests share one Apache
 server, which uses Netty, and one Corral server."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Provokes each condition that common alerts for ZooKeeper watch, and checks
 that the metric with ZooKeeper's name changes."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the audit log: the record for each kind of change, which matches
 Apache's except for the documented differences, log rotation, and a reader that
 stops reading."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests child listings that include data, and multiRead requests of the sizes
 that ClickHouse sends."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Floods each listener of a server that has little memory and few file
 descriptors with clients that never read, never finish a request or never
 disconnect. The server must survive, serve other clients, and answer /livez and

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the image's own files in a mount namespace, without a container engine.
 A stand-in for corrald prints the configuration with which it would start."""
 

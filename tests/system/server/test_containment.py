@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the server tells a busy event loop from a hung one, that it
 diagnoses repeated crashes on one transaction, and that the recovery procedures
 in docs/operate/recovery.md work. tests/support/poison.c injects the

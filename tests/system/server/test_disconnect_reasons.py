@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that an operator can find out why clients are disconnected without
 restarting the server."""
 

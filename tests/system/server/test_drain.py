@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A server answers the requests in progress before it stops, so that
 unmodified clients see no failure for a write that was applied."""
 

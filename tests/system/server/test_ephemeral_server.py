@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corrald --ephemeral in the ways that test suites start it."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """No client can crash or stall a server: three servers with limited memory
 receive the most expensive form of every operation, while another client keeps
 writing."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that corrald --check-config finds data files with the wrong owner."""
 
 import os

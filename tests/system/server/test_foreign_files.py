@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the server and the container leave alone the files that they did
 not create."""
 

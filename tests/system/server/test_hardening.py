@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the hardening flags that configure selected have reached the
 installed programs and libraries."""
 

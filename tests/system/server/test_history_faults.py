@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests that the server keeps serving if the history's disk fails or hangs, if
 history queries are malformed, and if many clients send queries at once."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests indexing on demand and in advance, and the notices of a command that
 has to wait."""
 

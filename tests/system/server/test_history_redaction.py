@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A redaction reaches every server, however and whenever it catches up, and
 the number of redactions is unlimited."""
 

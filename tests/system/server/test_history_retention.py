@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The history deletes only its own files, oldest first, logs what it deletes,
 and gives its disk space up before a write fails."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Bad input of every kind that a client port can get: each test is a row of the
 attacks that broke others. After each, an ordinary client is served at once, the
 server's memory has not grown beyond reason, and no step of its loop was slow.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corrald --import and --export with ZooKeeper's data directories. Every
 field of every znode is compared through the client protocol."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the container applies Java properties as ZooKeeper's scripts do:
 from variables, java.env and zookeeper-env.sh, with and without a zoo.cfg."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A session that begins by reading /keeper/feature_flags enters Keeper mode,
 and no other session does. In Keeper mode, the server encodes its replies like
 ClickHouse Keeper. Virtual znodes, such as /keeper/feature_flags, can be read

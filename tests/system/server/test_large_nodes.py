@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests an ensemble with the jute.maxbuffer that Apache Pulsar uses, 10 MiB.
 Znodes up to that size can be written, replicated and sent in a snapshot. They
 survive restarts, a backup, and an export to ZooKeeper's format and back.

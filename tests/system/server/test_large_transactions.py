@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Memory usage and audit records of the largest transactions."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests a server's limits: child lists that do not fit into a reply, oversized
 requests, and clients that use too much memory. Only the offending client is
 affected, and the reason is reported."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A server that is low on disk space or memory rejects writes that add data,
 with an error that every client survives."""
 

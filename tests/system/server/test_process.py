@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests how corrald behaves as a process: its log file, its handling of
 signals, and the child processes that it inherits."""
 

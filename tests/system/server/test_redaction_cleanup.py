@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A redacted value disappears from every file of every server without further
 writes, and stays hidden if the list of redactions is corrupted."""
 

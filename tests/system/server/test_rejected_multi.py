@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that clients report the error of a multi that is rejected as a whole.
 
 zoo_multi() in Apache's C client ignores the error in the reply's header, and

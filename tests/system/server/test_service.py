@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests corrald's notifications to a service manager, and that corrald works
 under the unit's system call filter. The test owns the notification socket."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Long work goes in slices: no step of the loop takes over 20 ms of CPU, and a
 client beside it is answered all the while. corrald itself warns of each slow
 step (event=slow_step); this test makes the work that would be slow and wants no

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Everything that any release stored opens completely. Each case compares what
 the current programs read from a frozen archive with what the release itself
 reported. See tests/released/README."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the journal priorities of corrald, and corral guard and corral lock as
 the main process of a unit. This script plays the service manager, so that it
 can run everywhere; tests/real/test_systemd.py uses a real systemd."""
