@@ -65,7 +65,7 @@ Test(proto_text, a_session_password_is_never_shown)
     struct txn txn = {.session_id = 0x10,
                       .cxid = 1,
                       .op = ZK_OP_CREATE_SESSION,
-                      .create_session = {30000, "passwordpassword"}};
+                      .create_session = {30000, "secret-password"}};
 
     txn_format(&txn, &out);
     assert_text("createSession session=0x10 cxid=1 timeout=30000");
