@@ -352,10 +352,12 @@ def test_each_header_alone_as_c_and_cpp():
         for compiler in ('gcc', 'clang', 'g++', 'clang++'):
             if not shutil.which(compiler):
                 continue
-            kind = ['-x', 'c++', '-std=c++17'] if '++' in compiler else \
-                ['-x', 'c', '-std=c11']
-            run([compiler] + kind + WARNINGS + flags +
-                ['-fsyntax-only', source])
+            # The oldest supported standard, and then C23 or C++23.
+            for standard in ('c++17', 'c++2b') if '++' in compiler else (
+                    'c11', 'c2x'):
+                run([compiler, '-x', 'c++' if '++' in compiler else 'c',
+                     '-std=' + standard] + WARNINGS + flags +
+                    ['-fsyntax-only', source])
 
 
 def bare(path: str) -> str:
