@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/password.h"
+#include "base/mem.h"
 #include "client-lib/wait.h"
 #include "proto/path.h"
 

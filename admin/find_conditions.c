@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "admin/find_results.h"
 #include "admin/session_list.h"
+#include "base/clock.h"
 
 #define FIELD(name) offsetof(struct zk_find_request, name)
 

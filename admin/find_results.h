@@ -3,8 +3,8 @@
 #ifndef CORRAL_ADMIN_FIND_RESULTS_H
 #define CORRAL_ADMIN_FIND_RESULTS_H
 
-#include "base/map.h"
 #include "admin/json.h"
+#include "base/map.h"
 #include "client-lib/find_nodes.h"
 
 /* The size of a set of znodes. */

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/json.h"
 #include "base/array_size.h"
 #include "base/mem.h"
-#include "admin/json.h"
 
 /* The latency and traffic thresholds above which the summary reports slow
  * requests, or a single client that sends most of the requests. */

@@ -3,8 +3,8 @@
 #ifndef CORRAL_ADMIN_LOAD_MERGE_H
 #define CORRAL_ADMIN_LOAD_MERGE_H
 
-#include "base/json.h"
 #include "admin/reports.h"
+#include "base/json.h"
 
 /* Writes the merged report as a JSON object in the format that
  * docs/reference/http-routes.md describes. Client identities and paths are

@@ -1,9 +1,9 @@
 /* Writes history diffs and restore plans as JSON. */
 #include "admin/plan_json.h"
 
-#include "base/arena.h"
 #include "admin/history_json.h"
 #include "admin/json.h"
+#include "base/arena.h"
 #include "client-lib/history/entries.h"
 
 #define ARENA_SIZE 256

@@ -5,8 +5,8 @@
 #ifndef CORRAL_ADMIN_REPORTS_H
 #define CORRAL_ADMIN_REPORTS_H
 
-#include "base/json.h"
 #include "admin/server_client.h"
+#include "base/json.h"
 #include "client-lib/report.h"
 
 struct report {

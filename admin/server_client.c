@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/operator_link.h"
 #include "base/array_size.h"
 #include "base/mem.h"
-#include "admin/operator_link.h"
 
 #define SESSION_MS 10000
 

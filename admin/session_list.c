@@ -9,8 +9,8 @@
 
 #include <cJSON.h>
 
-#include "base/mem.h"
 #include "admin/json.h"
+#include "base/mem.h"
 
 #define SERVER_SHIFT \
     56 /* The top byte of a session ID is the creating server's ID. */

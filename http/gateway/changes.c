@@ -4,9 +4,9 @@
  * subscribe can be reported with an HTTP status. */
 #include <event2/event.h>
 
+#include "admin/history_json.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/history_json.h"
 #include "client-lib/history/feed.h"
 #include "http/gateway/gateway_internal.h"
 

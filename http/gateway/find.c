@@ -1,9 +1,9 @@
 /* Implements /v1/find and /v1/du, which stream the pages of a search. */
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/find_conditions.h"
 #include "admin/search.h"
+#include "base/mem.h"
 #include "http/gateway/gateway_internal.h"
 #include "proto/path.h"
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/export_json.h"
 #include "admin/history_json.h"
+#include "base/mem.h"
 #include "client-lib/history/entries.h"
 #include "http/gateway/history_calls.h"
 #include "proto/path.h"

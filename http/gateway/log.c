@@ -2,9 +2,9 @@
  * share. */
 #include <string.h>
 
+#include "admin/history_json.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/history_json.h"
 #include "http/gateway/history_calls.h"
 
 enum {

@@ -3,8 +3,8 @@
  * client is slow to read. */
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/export_json.h"
+#include "base/mem.h"
 #include "client-lib/caller.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/session/server_kind.h"

@@ -3,17 +3,17 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "admin/config_file.h"
+#include "admin/tls_probe.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "admin/tls_probe.h"
 #include "client-lib/net/operator_password.h"
 #include "client-lib/report.h"
 #include "proto/server_id.h"
 #include "server/join/join_internal.h"
-#include "admin/config_file.h"
 
 #define AUTH_FILE_MAX ((size_t)1024 * 1024)
 

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "admin/security_options.h"
 #include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
 #include "config.h"
 #include "tools/bench/bench.h"
-#include "admin/security_options.h"
 
 static const char usage[] =
     "usage: corral-bench [options] WORKLOAD\n"

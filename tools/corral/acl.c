@@ -5,10 +5,10 @@
  * hash. */
 #include <string.h>
 
+#include "admin/password.h"
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
-#include "admin/password.h"
 #include "client-lib/session/server_kind.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"

@@ -8,11 +8,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "admin/operator_link.h"
+#include "admin/tls_probe.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "admin/operator_link.h"
-#include "admin/tls_probe.h"
 #include "client-lib/client.h"
 #include "client-lib/report.h"
 #include "client-lib/result.h"

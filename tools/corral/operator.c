@@ -11,10 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/operator_link.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "admin/operator_link.h"
 #include "client-lib/auth/secure.h"
 #include "io/blocking.h"
 #include "io/unix_socket.h"

@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-#include "base/slice.h"
 #include "admin/json.h"
+#include "base/slice.h"
 #include "tools/corral/cli.h"
 
 /* Reports a client error as "corral: what: message: path", including

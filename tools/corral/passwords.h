@@ -2,8 +2,8 @@
 #ifndef CORRAL_TOOLS_CORRAL_PASSWORDS_H
 #define CORRAL_TOOLS_CORRAL_PASSWORDS_H
 
-#include "client-lib/net/hosts.h"
 #include "admin/config_file.h"
+#include "client-lib/net/hosts.h"
 #include "tools/corral/cli.h"
 
 /* The variable in which a guard tells its command the addresses of its proxy.

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/config_file.h"
 #include "base/duration.h"
 #include "base/mem.h"
 #include "base/parse.h"
@@ -15,7 +16,6 @@
 #include "base/text_file.h"
 #include "client-lib/net/hosts.h"
 #include "client-lib/net/operator_password.h"
-#include "admin/config_file.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"

@@ -6,10 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/security_options.h"
 #include "base/array_size.h"
 #include "base/buf.h"
 #include "base/mem.h"
-#include "admin/security_options.h"
 
 static bool has_certificate(const char *directory)
 {

@@ -3,8 +3,8 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 
-#include "base/parse.h"
 #include "admin/members.h"
+#include "base/parse.h"
 #include "client-lib/quota_text.h"
 #include "client-lib/recipes/lock/claim_queue.h"
 #include "proto/address.h"

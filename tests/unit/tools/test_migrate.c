@@ -9,12 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/security_options.h"
 #include "base/mem.h"
 #include "proto/cluster_id.h"
 #include "server/migrate/cluster.h"
 #include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
-#include "admin/security_options.h"
 
 #define SERVERS_MAX 5
 #define LAST_ZXID 100

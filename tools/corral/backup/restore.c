@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/fence_change.h"
+#include "admin/members.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "admin/fence_change.h"
-#include "admin/members.h"
 #include "client-lib/backup.h"
 #include "proto/record.h"
 #include "proto/recovery.h"

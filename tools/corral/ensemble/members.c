@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/non_members.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/non_members.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/report.h"
 #include "proto/members_text.h"

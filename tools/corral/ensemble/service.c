@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/members.h"
+#include "admin/operator_link.h"
+#include "admin/tls_probe.h"
 #include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "admin/members.h"
-#include "admin/operator_link.h"
-#include "admin/tls_probe.h"
 #include "client-lib/auth/secure.h"
 #include "tools/corral/ensemble/quota.h"
 #include "tools/corral/ensemble/reconfig_errors.h"

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/session_list.h"
+#include "base/mem.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"

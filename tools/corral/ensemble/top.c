@@ -6,9 +6,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "admin/load_merge.h"
 #include "base/buf.h"
 #include "base/clock.h"
-#include "admin/load_merge.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 

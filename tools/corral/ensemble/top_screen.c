@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/json.h"
 #include "base/array_size.h"
 #include "base/buf.h"
-#include "admin/json.h"
 #include "tools/corral/output.h"
 
 #define WIDTH 80

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/history_json.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/history_json.h"
 #include "client-lib/history/feed.h"
 #include "tools/corral/history/read_at.h"
 #include "tools/corral/output.h"

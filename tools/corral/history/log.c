@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/history_json.h"
 #include "admin/plan_json.h"
 #include "admin/redact.h"
+#include "base/mem.h"
 #include "client-lib/history/entries.h"
 #include "proto/path.h"
 #include "tools/corral/ensemble/reports.h"

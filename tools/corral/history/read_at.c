@@ -6,9 +6,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "admin/history_json.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/history_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/history.h"
 #include "proto/history.h"

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "admin/plan_json.h"
 #include "base/array_size.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/plan_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
 #include "proto/path.h"

@@ -8,8 +8,8 @@
 #ifndef CORRAL_TOOLS_CORRAL_MIGRATE_MIGRATE_H
 #define CORRAL_TOOLS_CORRAL_MIGRATE_MIGRATE_H
 
-#include "base/buf.h"
 #include "admin/members.h"
+#include "base/buf.h"
 #include "client-lib/net/hosts.h"
 #include "proto/zxid.h"
 #include "tools/corral/cli.h"

@@ -8,12 +8,12 @@
 
 #include <cJSON.h>
 
+#include "admin/json.h"
 #include "base/array_size.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "admin/json.h"
 #include "client-lib/net/four_letter.h"
 #include "client-lib/net/operator_password.h"
 #include "io/thread.h"

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/find_conditions.h"
 #include "admin/find_results.h"
+#include "base/mem.h"
 #include "proto/path.h"
 #include "tools/corral/nodes/search.h"
 #include "tools/corral/output.h"
