@@ -15,6 +15,7 @@ from typing import Any, Dict, Optional
 
 import recipes_check as check
 import recipes_faults as faults
+from harness import pidfd
 from harness.programs import CORRAL
 from recipes_run import STEP_S, STOP_S, Run, Worker, now_us
 
@@ -40,7 +41,7 @@ class Process:
     def __init__(self, pid: int) -> None:
         self.fd = -1
         with contextlib.suppress(ProcessLookupError):
-            self.fd = os.pidfd_open(pid)
+            self.fd = pidfd.open_process(pid)
 
     def __del__(self) -> None:
         if self.fd >= 0:
@@ -52,7 +53,7 @@ class Process:
     def signal(self, number: int) -> None:
         if self.fd >= 0:
             with contextlib.suppress(ProcessLookupError):
-                signal.pidfd_send_signal(self.fd, number)
+                pidfd.send_signal(self.fd, number)
 
 
 class GuardedWorker(Worker):

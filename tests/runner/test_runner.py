@@ -23,6 +23,7 @@ import main
 import schedule
 import sources
 import suites
+from harness import pidfd
 from job import ROOT, TIMINGS, UNKNOWN_TIMING, Job, Timing, read_timings
 from selection import SelectionError, select
 
@@ -345,7 +346,7 @@ class PoolTest(unittest.TestCase):
 
     def assert_exits(self, pid: int) -> None:
         with contextlib.suppress(ProcessLookupError):
-            process = os.pidfd_open(pid)
+            process = pidfd.open_process(pid)
             self.addCleanup(os.close, process)
             self.assertTrue(polling.select([process], [], [], 60)[0])
 

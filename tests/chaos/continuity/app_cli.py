@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from typing import Any, List
@@ -76,11 +77,11 @@ class Cli(app.Application):
             self.busy.wait()
             fcntl.flock(gate, fcntl.LOCK_UN)
 
-        gate = os.memfd_create('gate')
+        gate = tempfile.TemporaryFile()
         fcntl.flock(gate, fcntl.LOCK_EX)
         threading.Thread(target=release, daemon=True).start()
-        self.worker('echo ready; flock /proc/%d/fd/%d true' % (os.getpid(),
-                                                               gate))
+        self.worker('echo ready; flock /proc/%d/fd/%d true' % (
+            os.getpid(), gate.fileno()))
 
     def barrier(self) -> None:
         while not self.stopping:
