@@ -17,8 +17,8 @@ export function menu(title, actions) {
                 action.act();
             } }, icon(action.icon), h("span", {}, action.text),
         action.key !== undefined && h("kbd", {}, action.key))));
-    const opener = button("more", "", () => open(list.hidden), { title,
-        "aria-haspopup": "menu", "aria-expanded": "false" });
+    const opener = button("more", "", () => open(Boolean(list.hidden)),
+        { title, "aria-haspopup": "menu", "aria-expanded": "false" });
     const open = (/** @type {boolean} */ shown) => {
         list.hidden = !shown;
         opener.setAttribute("aria-expanded", String(shown));

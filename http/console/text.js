@@ -23,7 +23,6 @@ export function escapeInvisible(name) {
         [...blanks].map(escaped).join(""));
 }
 
-// eslint-disable-next-line no-control-regex
 const CONTROL = /[\u0000-\u0008\u000b\u000c\u000e-\u001f]/u;
 const ODD = new RegExp(`\ufffd|${CONTROL.source}`, "gu");
 
