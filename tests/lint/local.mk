@@ -16,7 +16,11 @@ dist_noinst_SCRIPTS = \
 	tests/lint/size.sh \
 	tests/lint/tables.sh \
 	tests/lint/test_layers.sh
-EXTRA_DIST += tests/lint/untyped.txt tests/lint/README
+EXTRA_DIST += tests/lint/untyped.txt tests/lint/README \
+	tests/lint/javascript/.npmrc \
+	tests/lint/javascript/eslint.config.mjs \
+	tests/lint/javascript/package-lock.json \
+	tests/lint/javascript/package.json
 
 # "make check" runs lint-basic, which needs only a shell. lint-sources also
 # needs Python, and lint needs further developer tools.

@@ -165,7 +165,7 @@ def update_timings() -> None:
 def purposes(jobs: List[Job], long: bool) -> List[str]:
     """Returns the groups of scripts/packages that the jobs need, in addition
     to the groups that ./runtests has already installed."""
-    full = ['full', 'container', 'javascript']
+    full = ['full', 'container']
     if long:
         release = platform.freedesktop_os_release().get('VERSION_ID', '')
         return full + ['monitoring', 'packages', 'portable', 'systems',
