@@ -91,7 +91,7 @@ public class Main {
 def prepare_go() -> None:
     """Needs the network, so call this function before machines.isolate()."""
     GO_MODULE.mkdir(parents=True, exist_ok=True)
-    (GO_MODULE / 'go.mod').write_text('module example\n')
+    (GO_MODULE / 'go.mod').write_text('module example\n\ngo 1.27\n')
     capture(['go', 'get', GO_CLIENT], 0, timeout=600, cwd=GO_MODULE)
 
 

@@ -142,7 +142,7 @@ func check(requests []*request, timeout time.Duration) porcupine.CheckResult {
 		history = append(history, operation)
 	}
 	return porcupine.CheckOperationsTimeout(porcupine.Model{
-		Init: func() any { return state{register: register{version: absent}} },
+		Init: func() any { return state{version: absent} },
 		Step: makeHints(requests).step,
 	}, history, timeout)
 }
