@@ -145,7 +145,7 @@ def cmake_project(text: str) -> str:
         raise named_tests.Skip('the build is instrumented')
     directory = tempfile.mkdtemp(dir=PLACE)
     with open(directory + '/CMakeLists.txt', 'w') as file:
-        file.write('cmake_minimum_required(VERSION 3.19)\n'
+        file.write('cmake_minimum_required(VERSION 4.4)\n'
                    'set(CMAKE_PREFIX_PATH "%s")\nset(lock "%s")\n%s' % (
                        installed(), example('lock'), text))
     return directory

@@ -163,7 +163,8 @@ def only_the_dependencies_of_libcorral() -> List[str]:
 
 
 def build_with_cmake(prefix: str, directory: str) -> None:
-    """Builds programs for libcorral and for the drop-in libraries."""
+    """Builds programs for libcorral and for the drop-in libraries. Uses the
+    policies of CMake 3.18, as a project for an older distribution would."""
     os.mkdir(directory)
     with open(directory + '/drop_in.c', 'w') as file:
         file.write('#include <zookeeper/zookeeper.h>\n'
