@@ -17,6 +17,7 @@ from harness.applications import Applications
 from harness.ensemble import Member
 from harness.replacement import Replacement
 
+VERSION = '3.9.6'  # All benchmarks measure this release of ZooKeeper.
 VALUE = b'x' * 100
 
 
@@ -32,7 +33,7 @@ def fill(leader: Member, znodes: int) -> None:
 
 
 def measure(znodes: int, leader_at: int) -> Dict[str, float]:
-    with Replacement(heap='2g').running() as servers:
+    with Replacement(version=VERSION, heap='2g').running() as servers:
         fill(servers.leader(), znodes)
         first, second, third = servers.in_order(leader_at)
         with Applications(servers.hosts) as applications:

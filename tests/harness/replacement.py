@@ -9,16 +9,18 @@ from harness import apache_server, jvm, maven, zkwire
 from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD
 
-CURRENT = '3.9.6'
+CURRENT = '3.10.0'
 OLDEST = '3.4.14'
 LOGGER = '/usr/share/java/slf4j-api.jar:/usr/share/java/slf4j-simple.jar'
 
 
 def zookeeper_class_path(version: str) -> str:
+    # Since ZooKeeper 3.10, Maven omits Netty, which TLS needs.
+    tls = ['io.netty:netty-handler:4.2.22.Final'] if version == CURRENT else []
     return maven.class_path('zookeeper-' + version,
                             'org.apache.zookeeper:zookeeper:' + version,
-                            'io.dropwizard.metrics:metrics-core:4.1.12.1',
-                            'org.xerial.snappy:snappy-java:1.1.10.5')
+                            'io.dropwizard.metrics:metrics-core:4.2.40',
+                            'org.xerial.snappy:snappy-java:1.1.10.13', *tls)
 
 
 class Replacement(Ensemble):

@@ -12,12 +12,14 @@ from pathlib import Path
 
 from real_system import HERE, SOURCE
 from harness import apache_server, maven
-from harness.replacement import CURRENT
 
 sys.path.append(os.path.join(SOURCE, 'tools', 'container'))
 import image  # noqa: E402
 
 NAME = 'zookeeper:stand-in'
+# The manifests name images of ZooKeeper 3.9. jars() therefore uses that
+# release, and does not upgrade the libraries that run with it.
+VERSION = '3.9.6'
 HOME = 'opt/zookeeper'
 FILES = Path(HERE, 'zookeeper')
 DEBIAN_SCRIPTS = Path('/usr/share/zookeeper/bin')
@@ -31,9 +33,9 @@ def jars() -> Path:
     downloads. Includes those of the shell, admin server and metrics."""
     apache_server.require()
     return Path(maven.class_path(
-        'zookeeper-distribution-' + CURRENT,
-        'org.apache.zookeeper:zookeeper:' + CURRENT,
-        # The repository lacks this module in the current release.
+        'zookeeper-distribution-' + VERSION,
+        'org.apache.zookeeper:zookeeper:' + VERSION,
+        # The repository lacks this module in that release.
         'org.apache.zookeeper:zookeeper-prometheus-metrics:3.9.3',
         'org.eclipse.jetty:jetty-servlet:9.4.57.v20241219',
         'com.fasterxml.jackson.core:jackson-databind:2.15.2',
