@@ -12,8 +12,10 @@
 
 char *config_file_path(bool *required)
 {
+    /* NOLINTBEGIN(concurrency-mt-unsafe): no other thread sets variables */
     const char *directory = getenv("XDG_CONFIG_HOME");
     const char *home = getenv("HOME");
+    /* NOLINTEND(concurrency-mt-unsafe) */
     char *path = text_copy_env("CORRAL_CONFIG");
 
     *required = path != NULL && path[0] != '\0';

@@ -30,6 +30,7 @@ static bool read_raw_line(struct line_reader *lines)
 
     buf_clear(bytes);
     while (byte != '\n' && bytes->len < LINE_SIZE_MAX &&
+           /* NOLINTNEXTLINE(concurrency-mt-unsafe): the file is not shared */
            (byte = getc_unlocked(lines->file)) != EOF) {
         *buf_extend(bytes, 1) = (uint8_t)byte;
     }

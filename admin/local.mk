@@ -27,6 +27,7 @@ admin_libadmin_a_SOURCES = \
 	admin/import/import_atomic.c \
 	admin/import/import_fences.c \
 	admin/import/import_internal.h \
+	admin/import/import_memory.c \
 	admin/import/import_nodes.c \
 	admin/import/import_parents.c \
 	admin/import/import_servers.c \

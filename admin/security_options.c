@@ -227,6 +227,7 @@ void security_prompt_for_password(struct security_options *access)
     }
     (void)snprintf(prompt, sizeof(prompt),
                    "Password for %.64s: ", options.sasl_user);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): only the main thread prompts */
     typed = getpass(prompt);
     if (typed != NULL) {
         replace_password(&access->sasl_password, typed);
