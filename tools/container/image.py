@@ -23,6 +23,7 @@ import os
 import re
 import subprocess
 import sys
+import sysconfig
 import tarfile
 import tempfile
 import time
@@ -166,7 +167,10 @@ class Tree:
         return sorted({package for package, _ in pairs})
 
     def libraries(self, program: str) -> None:
-        for line in output('ldd', program).splitlines():
+        # Prefer Debian's libraries to those of a separately installed GCC.
+        debian = '/lib/%s' % sysconfig.get_config_var('MULTIARCH')
+        for line in output('env', 'LD_LIBRARY_PATH=' + debian, 'ldd',
+                           program).splitlines():
             found = re.search(r'(?:=> )?(/\S+) \(0x', line)
             if not found:
                 continue
