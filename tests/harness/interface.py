@@ -41,7 +41,8 @@ UNKNOWN = 'zzunknown'
 PROGRAMS = 'corral', 'corrald', 'corral-dump', 'corral-bench'
 SONAMES = 'libcorral.so.1', 'libzookeeper_mt.so.2', 'libzookeeper_st.so.2'
 
-# These run in order. The name of the command is before the bar.
+# These run in order. The name of the command is before the bar. One of the
+# servers in {partial} is down.
 JSON_COMMANDS = '''create|-p /a/b one
 set|-s /a/b two
 get|-s /a/b
@@ -67,7 +68,9 @@ quota set|/a -n 100 -N 200 -b 1000 -B 2000
 quota list|
 subtree-acl set|/a world:anyone:r
 subtree-acl list|
+subtree-acl list|-s {partial}
 usage|
+usage|-s {partial}
 subtree-acl remove|/a
 contenders|/held
 queue put|/queue item
@@ -81,7 +84,9 @@ whoami|
 config|-s
 4lw|ruok
 sessions|
-top|--once'''
+sessions|-s {partial}
+top|--once
+top|--once -s {partial}'''
 ENDLESS_COMMANDS = ('lock|/lock', 'member join|/group me', 'partition|/job 1',
                     'member watch|/held')
 JSON_ROUTES = '''POST /v1/node/h
@@ -278,7 +283,8 @@ class Build:
 
     def json(self, _: Iterable[str]) -> Set[str]:
         found: Set[str] = set()
-        for line in JSON_COMMANDS.splitlines():
+        partial = self.leader.hosts + ',' + self.nobody
+        for line in JSON_COMMANDS.format(partial=partial).splitlines():
             result = self.root.result('--json',
                                       *line.replace('|', ' ').split())
             found |= fields_of('corral ' + line.split('|')[0],
@@ -312,6 +318,9 @@ class Build:
         source = read(SOURCE, '**/*.[ch]') + read(SOURCE, '**/*.def')
         # The preprocessor makes a string of the name in each METRIC_ constant.
         source = re.sub(r'\bMETRIC_(\w+)', r'"\1"', source)
+        # It also makes a string of the name in each row of health.def.
+        source = re.sub(r'(?m)^(?:NUMBER|BOOL|FLAG|TEXT|DETAIL)\((\w+)',
+                        r'"\1"', source)
         quoted = set(source.split('"'))
         content = b''
         for program in programs:

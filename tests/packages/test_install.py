@@ -296,6 +296,7 @@ def recipe_sections() -> typing.Dict[str, str]:
         sections = f.read().split('\n## ')[1:]
     return {section.split('\n')[0]: section for section in sections
             if not section.startswith(('Common behavior\n',
+                                       'Inspecting a recipe\n',
                                        'Shell patterns\n'))}
 
 

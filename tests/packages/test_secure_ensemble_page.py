@@ -86,7 +86,7 @@ def check_console(url: str) -> None:
     page.click('.tree .row', 'billing')
     page.open_node('/billing/config')
     page.go('ensemble')
-    page.see('tolerate 1 server failure', '.summary')
+    page.see('tolerate 1 failure', '.summary')
     page.until(lambda: sorted(re.findall(
         r'\b(?:leader|follower|down)\b', page.text(page.find('.servers')))) ==
         ['follower', 'follower', 'leader'], 'three running servers')
