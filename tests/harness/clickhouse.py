@@ -17,7 +17,7 @@ from typing import Any, Tuple
 from harness import SOURCE, named_tests
 from harness.processes import capture, end_hard, next_line
 
-VERSION = '26.11.1'
+VERSION = '26.12.0'
 CONFIG = """<clickhouse>
   <zookeeper><node><host>%s</host><port>%d</port></node>%s</zookeeper>
   <keeper_map_path_prefix>/maps</keeper_map_path_prefix>

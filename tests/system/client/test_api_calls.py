@@ -44,7 +44,7 @@ CORRAL_ARGUMENTS: Table = [
     (r'struct corral_reconfig \*change', '&reconfig'),
     (r'struct corral_acl_list \*acl', '&corral_acl_open'),
     (r'\*\*\w+|char \*text|int64_t \*value|size_t \*len', 'output'),
-    (r'_Bool \*stale', 'output'),
+    (r'(_Bool|bool) \*stale', 'output'),
     (r'_fn \*\w+|\(\*\w+\)\(void \*arg\)', 'ignore'),
     (r'char \*(path|prefix)', 'new_path()'),
     (r'char \*hosts', 'hosts'),
@@ -65,7 +65,7 @@ CORRAL_OPTIONAL = (
     r'corral_(cache|page)_fn|struct corral_(create|claim|follow)_options|'
     r'^corral_(?!claim_line|members|queue_count|leader)\w+: corral_done_fn|'
     r'^corral_guarded\w+: struct corral_(claim|item)|'
-    r'^corral_group_members: _Bool|'
+    r'^corral_group_members: (_Bool|bool)|'
     r'^corral_(?!add_watch)\w+: const struct corral_watch|'
     r'^corral_(create|set)(_wait)?(_sized)?: const void \*data')
 

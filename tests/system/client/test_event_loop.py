@@ -4,6 +4,7 @@
 import ctypes
 import os
 import select
+import selectors
 import subprocess
 import time
 from typing import Any, Callable, List
@@ -63,6 +64,10 @@ class Loop:
         check(name, *args, done.fn, None)
         self.run_until(lambda: done)
         return done[0]
+
+
+# With epoll, kazoo's thread would open a descriptor for each wait.
+setattr(selectors, 'DefaultSelector', selectors.PollSelector)
 
 
 def open_descriptors() -> List[str]:

@@ -588,7 +588,7 @@ def test_the_relay_applies_backpressure_if_the_server_stalls() -> None:
 def test_the_relay_accepts_other_users_only_if_allowed(s: Any) -> None:
     if os.getuid() != 0:
         raise named_tests.Skip('only root can be two users')
-    ask = ('import os, socket, sys; os.setuid(65534); '
+    ask = ('import encodings.idna, os, socket, sys; os.setuid(65534); '
            's = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); '
            's.sendall(b"ruok"); print(s.makefile().read())')
 
@@ -612,7 +612,7 @@ def test_the_relay_drops_closed_connections_of_other_users() -> None:
     """Some kernels report root as the owner of a closed socket."""
     if os.getuid() != 0:
         raise named_tests.Skip('only root can be two users')
-    hit = ('import os, socket, sys; os.setuid(65534); '
+    hit = ('import encodings.idna, os, socket, sys; os.setuid(65534); '
            's = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); '
            's.sendall(b"ruok")')
 

@@ -282,7 +282,7 @@ def test_the_relay_skips_a_server_that_hangs_in_the_tls_handshake() -> None:
 def test_the_authenticating_relay_serves_only_allowed_users() -> None:
     if os.getuid() != 0:
         raise named_tests.Skip('only root can be two users')
-    ask = ('import os, socket, sys; os.setuid(65534); '
+    ask = ('import encodings.idna, os, socket, sys; os.setuid(65534); '
            's = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); '
            's.sendall(b"\\0\\0\\0\\x2d" + bytes(27) + b"\\x10" + bytes(17)); '
            'print(len(s.recv(4)))')

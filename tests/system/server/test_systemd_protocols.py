@@ -22,10 +22,13 @@ from harness.programs import CORRAL, CORRALD
 
 UNIT = {'INVOCATION_ID': '1', 'MANAGERPID': str(os.getpid())}
 # Reports each SIGTERM, and exits at the end of its standard input.
-COUNTER = '''import os, signal, sys
-signal.signal(signal.SIGTERM, lambda *_: os.write(1, b"TERM\\n"))
+# A signal handler would not run if the signal arrived just before a read.
+COUNTER = '''import os, signal
+names = {signal.SIGTERM: b"TERM\\n"}
+signal.pthread_sigmask(signal.SIG_BLOCK, names)
 print(os.getppid(), os.getpid(), flush=True)
-sys.stdin.read()'''
+while received := signal.sigtimedwait(names, 60):
+    os.write(1, names[received.si_signo])'''
 
 
 def log_of(config: str, is_journal: bool) -> List[str]:
@@ -164,8 +167,7 @@ def test_the_command_gets_only_one_sigterm_if_another_signal_is_pending(
 ) -> None:
     """The reaper process does not run until two requests to forward a signal
     and the SIGTERM that systemd sends to the reaper are all pending."""
-    program = COUNTER.replace('print(', 'signal.signal(signal.SIGRTMIN, '
-                              'lambda *_: os.write(1, b"RTMIN\\n"))\nprint(')
+    program = COUNTER.replace('{', '{signal.SIGRTMIN: b"RTMIN\\n", ')
     with CorralServer() as server:
         for wrapper in 'guard', 'lock':
             with wrapped(server, wrapper, [sys.executable, '-c', program],
