@@ -356,6 +356,9 @@ def apache(compression: str) -> apache_server.ApacheServer:
                     'zookeeper.extendedTypesEnabled=true',
                     'zookeeper.preAllocSize=64', 'zookeeper.forceSync=no',
                     'zookeeper.snapshot.compression.method=' + compression,
+                    # Only Debian's own JDK finds Debian's Snappy by default.
+                    'java.library.path=' + ':'.join(
+                        glob.glob('/usr/lib/*/jni')),
                     'zookeeper.%s=%s' % (SUPER, SUPER_ID)),
         heap='128m')
 
