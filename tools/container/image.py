@@ -108,6 +108,15 @@ def output(*command: str) -> str:
                           stdout=subprocess.PIPE).stdout
 
 
+def library_file(link: str) -> str:
+    """Returns Debian's file for a library. Installing another GCC can redirect
+    the link to the C++ runtime."""
+    if not link.endswith('/libstdc++.so.6'):
+        return os.path.realpath(link)
+    return str(re.findall(r'(?m)^.*/libstdc\+\+\.so\.6\.[\d.]+$',
+                          output('dpkg', '-L', 'libstdc++6'))[0])
+
+
 def read(path: str) -> bytes:
     with open(path, 'rb') as file:
         return file.read()
@@ -177,8 +186,8 @@ class Tree:
             name = found.group(1)
             path = name if name.startswith('/usr/') else '/usr' + name
             if path[1:] not in self.entries:
-                self.file(path[1:], read(name), 0o755)
-                self.debians.add(os.path.realpath(name))
+                self.file(path[1:], read(library_file(name)), 0o755)
+                self.debians.add(library_file(name))
 
     def terminals(self) -> None:
         """Adds the terminfo entries of common terminals."""
