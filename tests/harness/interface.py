@@ -41,8 +41,7 @@ UNKNOWN = 'zzunknown'
 PROGRAMS = 'corral', 'corrald', 'corral-dump', 'corral-bench'
 SONAMES = 'libcorral.so.1', 'libzookeeper_mt.so.2', 'libzookeeper_st.so.2'
 
-# These run in order. The name of the command is before the bar. One of the
-# servers in {partial} is down.
+# These run in order. The name of the command is before the bar.
 JSON_COMMANDS = '''create|-p /a/b one
 set|-s /a/b two
 get|-s /a/b
@@ -68,9 +67,7 @@ quota set|/a -n 100 -N 200 -b 1000 -B 2000
 quota list|
 subtree-acl set|/a world:anyone:r
 subtree-acl list|
-subtree-acl list|-s {partial}
 usage|
-usage|-s {partial}
 subtree-acl remove|/a
 contenders|/held
 queue put|/queue item
@@ -84,9 +81,14 @@ whoami|
 config|-s
 4lw|ruok
 sessions|
-sessions|-s {partial}
-top|--once
-top|--once -s {partial}'''
+top|--once'''
+# These run while a follower is down, so that they report partial results.
+PARTIAL_COMMANDS = '''subtree-acl set|/a world:anyone:r
+subtree-acl list|
+subtree-acl remove|/a
+usage|
+sessions|
+top|--once'''
 ENDLESS_COMMANDS = ('lock|/lock', 'member join|/group me', 'partition|/job 1',
                     'member watch|/held')
 JSON_ROUTES = '''POST /v1/node/h
@@ -281,14 +283,17 @@ class Build:
                 nobody=self.nobody, corral=os.path.join(BUILD, 'corral'))))[0])
             for name, command in SITUATIONS.items()}
 
-    def json(self, _: Iterable[str]) -> Set[str]:
+    def _fields_of_commands(self, commands: str) -> Set[str]:
         found: Set[str] = set()
-        partial = self.leader.hosts + ',' + self.nobody
-        for line in JSON_COMMANDS.format(partial=partial).splitlines():
+        for line in commands.splitlines():
             result = self.root.result('--json',
                                       *line.replace('|', ' ').split())
             found |= fields_of('corral ' + line.split('|')[0],
                                b'\n'.join(result[1:]))
+        return found
+
+    def json(self, _: Iterable[str]) -> Set[str]:
+        found = self._fields_of_commands(JSON_COMMANDS)
         for line in ENDLESS_COMMANDS:
             command = Follower(self.root, '--json',
                                *line.replace('|', ' ').split())
@@ -300,6 +305,11 @@ class Build:
             found |= fields_of(
                 '%s %s' % (method, '/'.join(re.split('[/?]', target)[:3])),
                 self.api(method, target, **basic(SUPER)).body)
+        follower = next(server for server in self.ensemble.servers
+                        if server is not self.leader)
+        follower.kill()
+        found |= self._fields_of_commands(PARTIAL_COMMANDS)
+        follower.start().wait_serving()
         return found
 
     def metric(self, _: Iterable[str]) -> Set[str]:
