@@ -17,7 +17,9 @@ from typing import Any, Tuple
 from harness import SOURCE, named_tests
 from harness.processes import capture, end_hard, next_line
 
-VERSION = '26.12.0'
+# This release has no build for Python 3.15, which is why .python-version names
+# 3.14. In chDB 26.12.0, S3Queue tables never start to process files.
+VERSION = '26.11.1'
 CONFIG = """<clickhouse>
   <zookeeper><node><host>%s</host><port>%d</port></node>%s</zookeeper>
   <keeper_map_path_prefix>/maps</keeper_map_path_prefix>

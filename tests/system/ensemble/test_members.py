@@ -187,6 +187,10 @@ def kazoos_own(hosts: str) -> None:
                 client.stop()
                 client.close()
 
+        @classmethod
+        def tearDownClass(cls) -> None:
+            """Leaves the servers running, because kazoo did not start them."""
+
     suite = unittest.defaultTestLoader.loadTestsFromTestCase(Own)
     result = unittest.TextTestRunner(stream=sys.stdout).run(suite)
     assert result.wasSuccessful() and result.testsRun == 3, result
