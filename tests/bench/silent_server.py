@@ -3,7 +3,8 @@
 
 Each row is a shortened trial of the continuity test, and has its requirements
 (see tests/chaos/continuity/README). All applications start on the faulty
-server, and the fault ends when they have all moved and completed a step.
+server, and the fault ends when they have all moved and completed a step. A
+hung disk instead lasts longer than the session timeout.
 
 "Servers" is the longest write of a client on a healthy server, which shows the
 duration of a failover or a handover. Each client's column shows the pauses of
@@ -81,6 +82,10 @@ class ShortTrial(trial.Trial):
         time.sleep(0.5 + random.random())
 
     def sustain_fault(self, seconds: float, placed: Set[Any]) -> None:
+        # That server keeps replying, so a busy client has no reason to move.
+        if self.event.fault == 'disk-hangs':
+            super().sustain_fault(seconds, placed)
+            return
         began = now_us()
         self.producer.wake()
         left = self.wait_while(
@@ -105,11 +110,10 @@ def etcd_pause_s() -> float:
     return statistics.median(pauses)
 
 
-def targets(event: str, servers_s: float,
-            failovers: List[float]) -> Dict[str, float]:
-    if event == 'leader-disk-hangs':
-        return {'busy': servers_s + 1, 'idle': servers_s + 2}
-    if event.endswith(('cut-off', 'disk-hangs')):
+def targets(event: str, failovers: List[float]) -> Dict[str, float]:
+    if event.endswith('disk-hangs'):
+        return {'busy': 0.5, 'idle': 0.5}
+    if event.endswith('cut-off'):
         return {'busy': 2, 'idle': 3}
     return {'busy': min(1.5 * statistics.median(failovers or [0.8]),
                         float(os.environ.get(ETCD_PAUSE, 'inf'))), 'idle': 2}
@@ -154,8 +158,8 @@ def main() -> int:
         output.row(*row, '%.2f' % run.producer.longest_wait_s,
                    *(slowest(table, client) for client in CLIENTS))
     failovers = [results[r][0] for r in results if r[0] == 'leader-frozen']
-    for key, (servers_s, table) in results.items():
-        pauses = targets(key[0], servers_s, failovers)
+    for key, (_, table) in results.items():
+        pauses = targets(key[0], failovers)
         for cell in CELLS:
             if text := verdict.excess(table[cell.name], dict(
                     HARMLESS, pause=round(pauses[cell.load], 2))):
