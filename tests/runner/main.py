@@ -181,6 +181,15 @@ def install(groups: List[str]) -> None:
         sys.exit(1)
 
 
+def require_toolchains() -> None:
+    """Exits if a tool is missing, because its tests would be skipped."""
+    missing = [name for name in ('cmake', 'go', 'javac', 'mvn', 'npm')
+               if not shutil.which(name)]
+    if missing:
+        sys.exit('runtests: cannot find %s (install the versions that '
+                 'README.md lists)' % ', '.join(missing))
+
+
 def core_count() -> int:
     return min(len(os.sched_getaffinity(0)), MAX_CORES)
 
@@ -259,6 +268,8 @@ def main(arguments: List[str]) -> int:
             estimate(jobs, core_count()) / 60)
     print(heading, flush=True)
     if not options.list:
+        if options.full or options.long:
+            require_toolchains()
         install(purposes(jobs, options.long))
         return run(jobs, options, table, progress, earlier)
     for job in jobs:
