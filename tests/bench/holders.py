@@ -53,7 +53,7 @@ def c(directory: str) -> List[str]:
 
 
 def kazoo(directory: str) -> List[str]:
-    """Uses Debian's kazoo package, as the tests do."""
+    """Uses the kazoo of the current Python environment."""
     return [sys.executable, os.path.join(HERE, 'kazoo_holder.py')]
 
 

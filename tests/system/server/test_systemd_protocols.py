@@ -21,7 +21,7 @@ from harness.processes import freeze, next_line
 from harness.programs import CORRAL, CORRALD
 
 UNIT = {'INVOCATION_ID': '1', 'MANAGERPID': str(os.getpid())}
-# Reports each SIGTERM, and exits at the end of its standard input.
+# Reports each SIGTERM, and exits after 60 seconds without one.
 # A signal handler would not run if the signal arrived just before a read.
 COUNTER = '''import os, signal
 names = {signal.SIGTERM: b"TERM\\n"}
