@@ -136,15 +136,16 @@ static bool awaits_missing_voter(const struct sim *sim)
     return false;
 }
 
-/* Returns true if a reverted server has stopped under the rule SoleVoterStops,
- * which only an operator can resolve. */
+/* Returns true if a server has stopped under the rule SoleVoterStops after a
+ * reversion, or after it began a second ensemble. Only an operator can resolve
+ * that conflict. */
 static bool has_stopped_sole_voter(const struct sim *sim)
 {
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         const struct server *server = &sim->servers[id];
 
-        if (server->up && server->rollback.is_outdated &&
-            server_zab(server)->competing_leader != 0) {
+        if (server->up && server_zab(server)->competing_leader != 0 &&
+            (server->rollback.is_outdated || sim->damage.may_lose_writes)) {
             return true;
         }
     }
