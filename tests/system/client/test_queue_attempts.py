@@ -81,6 +81,9 @@ def test_a_last_attempt_after_a_crash_runs_alone(s: Any) -> None:
         for item in items:
             check('item_return_wait', item)
         expect_pause(queue, 'run alone')
+        # A take that has timed out unlocks its item in the background.
+        s.wait_children(path + '/taken', 1)
+        check('sync_wait', client.handle, path)
         waiting = start(queue.take, 'a', 3)
         s.wait_children(path + '/taken', 2)
         expect_pause(queue, 'run alone')
