@@ -3,9 +3,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "http/http_internal.h"
+
+/* A client that has not read for this long may lose its place to another. */
+#define UNREAD_MS 1000
 
 struct http_request *http_request_create(struct http_conn *conn)
 {
@@ -170,6 +174,29 @@ static bool can_admit_request(const struct http *http)
     return http->in_handler < max - max / 4 && http->held <= http->memory_max;
 }
 
+/* Closes the connection whose client has not read its response for the longest
+ * time, so that such clients cannot occupy all handlers until they time out. */
+static void close_stalled_response(struct http *http)
+{
+    int64_t oldest_ms = clock_monotonic_ms() - UNREAD_MS;
+    struct http_conn *chosen = NULL;
+
+    LIST_EACH (&http->conns, at, after) {
+        struct http_conn *conn = LIST_ENTRY(at, struct http_conn, link);
+
+        if (!conn->failed && conn->request != NULL &&
+            conn->request->in_handler && conn->out.len > conn->out_at &&
+            conn->since_ms < oldest_ms) {
+            oldest_ms = conn->since_ms;
+            chosen = conn;
+        }
+    }
+    if (chosen != NULL) {
+        chosen->failed = true;
+        http_conn_wake(chosen);
+    }
+}
+
 static bool host_is_allowed(const struct http_request *request)
 {
     const char *host = http_find_header(&request->head.headers, "Host");
@@ -233,6 +260,7 @@ void http_request_handle(struct http_request *request)
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0) {
         if (!can_admit_request(request->http)) {
+            close_stalled_response(request->http);
             http_add_header(request, "Retry-After", "1");
             http_error(request, 503, "BUSY",
                        "too many concurrent requests; try again later");

@@ -166,6 +166,26 @@ def gets() -> bytes:
                     for xid in range(1, 20))
 
 
+def test_unread_responses_do_not_occupy_all_http_handlers() -> None:
+    """The clients arrive slowly, so that no connection limit evicts them."""
+    for i in range(30):
+        other.must('create', path='/big/%d' % i, data=b'x' * 500000)
+
+    def is_busy() -> bool:
+        one = socket.socket()
+        one.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        one.settimeout(20)
+        one.connect(('127.0.0.1', web_port))
+        one.sendall(b'GET /v1/export/big' + HOST + b'\r\n')
+        crowd.append(one)
+        return one.recv(12) == b'HTTP/1.1 503'
+
+    wait_for(is_busy, 'the limit on requests')
+    wait_for(reads_a_node, 'an answer of the API')
+    for i in range(30):
+        other.must('delete', path='/big/%d' % i)
+
+
 def test_server_survives_incomplete_http_headers() -> None:
     come(web_port, b'GET /v1/wat')
 
