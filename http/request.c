@@ -8,8 +8,10 @@
 #include "base/mem.h"
 #include "http/http_internal.h"
 
-/* A client that has not read for this long may lose its place to another. */
-#define UNREAD_MS 1000
+/* A client that has accepted no output for this long may lose its place to
+ * another. The socket of a slow reader becomes writable only every few seconds.
+ */
+#define UNREAD_MS 5000
 
 struct http_request *http_request_create(struct http_conn *conn)
 {
@@ -184,9 +186,13 @@ static void close_stalled_response(struct http *http)
     LIST_EACH (&http->conns, at, after) {
         struct http_conn *conn = LIST_ENTRY(at, struct http_conn, link);
 
-        if (!conn->failed && conn->request != NULL &&
-            conn->request->in_handler && conn->out.len > conn->out_at &&
-            conn->since_ms < oldest_ms) {
+        if (conn->request == NULL || !conn->request->in_handler) {
+            continue;
+        }
+        if (conn->failed) {
+            return; /* A handler is about to become free. */
+        }
+        if (conn->out.len > conn->out_at && conn->since_ms < oldest_ms) {
             oldest_ms = conn->since_ms;
             chosen = conn;
         }
@@ -260,7 +266,9 @@ void http_request_handle(struct http_request *request)
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0) {
         if (!can_admit_request(request->http)) {
-            close_stalled_response(request->http);
+            if (request->http->held <= request->http->memory_max) {
+                close_stalled_response(request->http);
+            }
             http_add_header(request, "Retry-After", "1");
             http_error(request, 503, "BUSY",
                        "too many concurrent requests; try again later");
