@@ -350,15 +350,20 @@ def fill(call: Caller) -> None:
     create('/queue/last')
 
 
+def snappy_directory() -> str:
+    """Only Debian's own JDK finds Debian's Snappy library by default."""
+    files = subprocess.check_output(['dpkg', '-L', 'libsnappy-jni'], text=True)
+    return os.path.dirname(next(name for name in files.splitlines()
+                                if name.endswith('.so')))
+
+
 def apache(compression: str) -> apache_server.ApacheServer:
     return apache_server.ApacheServer(
         properties=('zookeeper.snapCount=200',
                     'zookeeper.extendedTypesEnabled=true',
                     'zookeeper.preAllocSize=64', 'zookeeper.forceSync=no',
                     'zookeeper.snapshot.compression.method=' + compression,
-                    # Only Debian's own JDK finds Debian's Snappy by default.
-                    'java.library.path=' + ':'.join(
-                        glob.glob('/usr/lib/*/jni')),
+                    'java.library.path=' + snappy_directory(),
                     'zookeeper.%s=%s' % (SUPER, SUPER_ID)),
         heap='128m')
 
