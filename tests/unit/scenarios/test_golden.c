@@ -27,7 +27,7 @@ static struct sim *three_with_one_away(unsigned *leader, unsigned *late,
 
     scenario_options(&options, 3, 0, clients);
     options.checkpoint_records = 5;
-    options.history_bytes_max = 100;
+    options.history_bytes_max = 200;
     options.log_segment = 1;
     sim = scenario_start_with(&options);
     *leader = sim_leader(sim);

@@ -172,6 +172,32 @@ Test(zab_ahead, a_late_learner_receives_unstored_records_from_the_cache)
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 5)->msg.payloads_count, 3);
 }
 
+Test(zab_ahead, an_idle_leader_releases_its_backlog_once_it_is_stored)
+{
+    lead(3, BIT(2) | BIT(3));
+    f.zab->config.history_bytes_max = 1;
+    for (unsigned i = 0; i < 3; i++) {
+        followers_ack(fixture_propose(&f, 10));
+    }
+    cr_assert_eq(f.zab->proposal_cache.count, 3);
+    fixture_write_all(&f);
+    cr_assert_eq(f.zab->proposal_cache.count, 0);
+}
+
+Test(zab_ahead, an_idle_follower_releases_its_backlog_once_it_is_stored)
+{
+    follow();
+    f.zab->config.history_bytes_max = 1;
+    leader_sends_records(&f, PEER_PROPOSE, 5, Z(5, 1), 4);
+    leader_sends_type(&f, PEER_COMMIT, 5, Z(5, 3));
+    cr_assert_eq(f.zab->proposal_cache.count, 4);
+    fixture_write_all(&f);
+    cr_assert_eq(f.zab->proposal_cache.count, 1);
+    leader_sends_type(&f, PEER_COMMIT, 5, Z(5, 4));
+    cr_assert_eq(f.delivered, Z(5, 4));
+    cr_assert_eq(f.zab->proposal_cache.count, 0);
+}
+
 /* The follower evicts the stored proposals from its cache, and must read them
  * from the log when they are committed. That read completes before the last
  * append, so it does not find the last committed record. */
