@@ -29,9 +29,9 @@ from typing import Callable, Dict, Iterable, List, NamedTuple, Sequence
 
 import benchlib
 import etcd
-import holders
+import java_load
 import services
-from harness import apache_server, processes
+from harness import processes
 from harness.checks import ServerFailed, wait_for
 from harness.guard_support import CorralProxy
 from harness.programs import BUILD
@@ -101,17 +101,8 @@ class Writer(processes.LineProcess):
 
 @functools.lru_cache(maxsize=None)
 def java_writer() -> List[str]:
-    """Compiles the writer against the jars of the ZooKeeper server."""
-    services.select_zookeeper()
-    directory = os.path.join(services.TOOLS, 'java-writer')
-    os.makedirs(directory, exist_ok=True)
-    holders.run(directory, 'javac', '-nowarn', '-d', '.',
-                '-cp', apache_server.class_path(),
-                os.path.join(services.HERE, 'writers', 'ZooKeeperWriter.java'))
     # Omit the optimizing compiler, to leave more CPU time to the servers.
-    return ['java', '-XX:TieredStopAtLevel=1', '-cp',
-            '%s:%s' % (directory, apache_server.class_path()),
-            'ZooKeeperWriter']
+    return java_load.command('ZooKeeperWriter', '-XX:TieredStopAtLevel=1')
 
 
 def etcd_writer() -> List[str]:

@@ -52,7 +52,8 @@ bench_libcorral_writer_LDADD = libcorral.la -lpthread
 # The scripts compile floor.c and the Go and Java programs themselves.
 EXTRA_DIST += tests/bench/availability.py tests/bench/coordination.py \
 	tests/bench/etcd_server.go tests/bench/writers/etcd_writer.go \
-	tests/bench/writers/ZooKeeperWriter.java
+	tests/bench/writers/ZooKeeperWriter.java tests/bench/java_load.py \
+	tests/bench/writers/ZooKeeperLoad.java
 EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
 	tests/bench/measurements.py tests/bench/page.py tests/bench/report.py \
 	tests/bench/results.json tests/bench/sections.py tests/bench/services.py \

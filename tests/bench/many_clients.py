@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Measures the servers' CPU time for large groups, many clients with one
-request each, and short sessions. The products run in alternating rounds.
+request each, the Java client and short sessions. The products run in
+alternating rounds. --only selects the rows whose titles contain a given text.
 
 report.py publishes the same measurements."""
 
@@ -8,20 +9,23 @@ import contextlib
 import random
 import tempfile
 import time
-from typing import Callable, Dict, Iterator, List, Tuple
+from typing import Callable, Dict, Iterator, List, Sequence, Tuple
 
+import java_load
 import page
 import services
 import sustained
 from benchlib import Options, Report
 from harness import zkwire
-from harness.certificates import Authority
+from harness.certificates import P256, RSA2048, Authority
 from harness.programs import CORRALD
 from harness.server_process import free_port
 from measurements import Bench, Samples
 from services import Sample, Service
 
-MEMBERS, WATCHERS, WRITERS = 10000, 50, 500
+MEMBERS, WATCHERS = 10000, 50
+WRITERS = 48, 500
+KEY_TYPES = {'P-256': P256, 'RSA-2048': RSA2048}
 CREATE_BATCH = 500
 # ZooKeeper accepts TLS on the client port only if it also has a secure port.
 NETTY = ('serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory'
@@ -121,10 +125,11 @@ def generated_load(arguments: str) -> Load:
 
 
 @contextlib.contextmanager
-def tls_settings() -> Iterator[Tuple[str, Load]]:
-    """Yields the servers' settings for mutual TLS, and the session churn."""
+def tls_settings(key_type: Sequence[str]) -> Iterator[Tuple[str, Load]]:
+    """Yields the servers' settings for mutual TLS, and the session churn. The
+    clients never resume a TLS session."""
     with tempfile.TemporaryDirectory(prefix='bench-tls-') as directory:
-        authority = Authority(directory)
+        authority = Authority(directory, key_type=key_type)
         # Java recognizes the format by the file name extension.
         trust = authority.path('trust.pem')
         with open(authority.file) as source, open(trust, 'w') as copy:
@@ -170,21 +175,32 @@ def compare(bench: Bench, loads: Dict[str, Load], tls: str = '') -> Samples:
     return samples
 
 
-def measure(bench: Bench) -> Samples:
+def measure(bench: Bench, only: Sequence[str] = ('',)) -> Samples:
+    def selected(loads: Dict[str, Load], tls: str = '') -> Samples:
+        loads = {title: load for title, load in loads.items()
+                 if any(text in title for text in only)}
+        return compare(bench, loads, tls) if loads else {}
+
     members = bench.scaled(MEMBERS)
     bench.stop_shared()
-    samples = compare(bench, {
-        'Listing {:,} children'.format(members): group_load(
-            members, WATCHERS, changing=False),
-        'The same for %d watchers, after each change' % WATCHERS: group_load(
-            members, WATCHERS, changing=True),
-        'The same for one watcher': group_load(members, 1, changing=True),
-        'Writes, %d × 1' % WRITERS: generated_load(
-            '-c %d --filled set' % WRITERS),
-        'Opening and closing a session': generated_load('-c 10 connect')})
-    with tls_settings() as (settings, load):
-        title = 'The same with mutual TLS, on one server'
-        return {**samples, **compare(bench, {title: load}, settings)}
+    with java_load.client(bench.scaled(java_load.ZNODES)) as java:
+        samples = selected({
+            'Listing {:,} children'.format(members): group_load(
+                members, WATCHERS, changing=False),
+            'The same for %d watchers, after each change' % WATCHERS:
+                group_load(members, WATCHERS, changing=True),
+            'The same for one watcher': group_load(members, 1, changing=True),
+            **{'Writes, %d × 1' % count: generated_load(
+                '-c %d --filled set' % count) for count in WRITERS},
+            'Writes from the Java client, 3 × {:,}'.format(
+                java_load.OUTSTANDING): java,
+            'Opening and closing a session': generated_load('-c 10 connect')})
+    for name, key_type in KEY_TYPES.items():
+        with tls_settings(key_type) as (settings, load):
+            samples.update(selected(
+                {'The same with mutual TLS and %s keys, on one server' % name:
+                 load}, settings))
+    return samples
 
 
 def table(samples: Samples) -> str:
@@ -197,12 +213,12 @@ def table(samples: Samples) -> str:
 
 def main() -> None:
     args = Options(__doc__, against=None, corral_only=False, rounds=3,
-                   seconds=2.5, scale=1.0, warm=40.0,
+                   only=[''], seconds=2.5, scale=1.0, warm=40.0,
                    verbose=False).parse_args()
     vars(args).update(corrald=CORRALD, config=[])
     rivals = {} if args.corral_only else {'ZooKeeper': services.ZooKeeper}
     with Bench(args, dict(rivals)) as bench:
-        print(table(measure(bench)))
+        print(table(measure(bench, args.only)))
 
 
 if __name__ == '__main__':

@@ -5,9 +5,13 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
-from typing import Iterable, Iterator, List
+from typing import Iterable, Iterator, List, Sequence
 
 from harness import named_tests
+
+# The arguments of "openssl req -newkey" for two types of keys.
+P256 = 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'
+RSA2048 = 'rsa:2048',
 
 
 def openssl(*args: str) -> None:
@@ -33,13 +37,15 @@ class Authority:
     """A certificate authority (CA) that writes each certificate, together with
     its key, to a PEM file in the caller's directory."""
 
-    def __init__(self, directory: str, name: str = 'authority') -> None:
+    def __init__(self, directory: str, name: str = 'authority',
+                 key_type: Sequence[str] = P256) -> None:
         self.directory = directory
+        self.key_type = key_type
         self.file = self.path(name + '.crt')  # the certificate without the key
         self.key = self.path(name + '.key')
-        openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt',
-                'ec_paramgen_curve:P-256', '-nodes', '-keyout', self.key,
-                '-out', self.file, '-subj', '/CN=' + name, '-days', '2',
+        openssl('req', '-x509', '-newkey', *key_type, '-nodes',
+                '-keyout', self.key, '-out', self.file,
+                '-subj', '/CN=' + name, '-days', '2',
                 '-addext', 'keyUsage=critical,keyCertSign,cRLSign')
 
     def path(self, name: str) -> str:
@@ -52,9 +58,8 @@ class Authority:
         negative, the certificate has already expired."""
         request, key, made, options = [
             self.path(name + end) for end in ('.csr', '.key', '.crt', '.ext')]
-        openssl('req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
-                '-nodes', '-keyout', key, '-out', request, '-utf8',
-                '-subj', subject or '/CN=' + name)
+        openssl('req', '-newkey', *self.key_type, '-nodes', '-keyout', key,
+                '-out', request, '-utf8', '-subj', subject or '/CN=' + name)
         Path(options).write_text('subjectAltName=%s\n' % san)
         openssl('x509', '-req', '-in', request, '-CA', self.file, '-CAkey',
                 self.key, *validity(days), '-extfile', options, '-out', made)

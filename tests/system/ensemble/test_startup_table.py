@@ -32,7 +32,7 @@ DATA = 'empty', 'standalone', 'static', 'dynamic', 'quarantined'
 MEMBERS_FILES = {'absent': '', 'current': 'A1 A2 A3', 'other': 'C1 C2 C3'}
 KNOWN_FILES = 'absent', 'present'
 # The events that report a decision. Other events depend on timing.
-EVENTS = ('data_relocated', 'data_reverted', 'members_not_in_force',
+EVENTS = ('data_relocated', 'members_not_in_force',
           'members_not_written', 'members_written', 'migrate_not', 'own_data',
           'own_data_left', 'voters_differ')
 # A short name for each message, and a text that identifies the message.
