@@ -78,8 +78,8 @@ proto/peer.pb-c.h: proto/peer.pb-c.c
 proto/record.pb-c.h: proto/record.pb-c.c
 	@test -f $@ || { rm -f proto/record.pb-c.c && \
 	$(MAKE) $(AM_MAKEFLAGS) proto/record.pb-c.c; }
-proto/hello.$(OBJEXT) proto/peer.$(OBJEXT) proto/peer_body.$(OBJEXT): \
-	proto/peer.pb-c.h
+proto/hello.$(OBJEXT) proto/peer.$(OBJEXT) proto/peer_body.$(OBJEXT) \
+	proto/pb_quick.$(OBJEXT): proto/peer.pb-c.h
 proto/members.$(OBJEXT) proto/pb.$(OBJEXT) proto/pb_quick.$(OBJEXT) \
 	proto/record.$(OBJEXT) proto/txn.$(OBJEXT): \
 	proto/record.pb-c.h

@@ -6,6 +6,8 @@
 
 #include "base/check.h"
 #include "proto/pb.h"
+#include "proto/peer.pb-c.h"
+#include "proto/peer_body.h"
 #include "proto/record.h"
 #include "proto/record.pb-c.h"
 #include "proto/txn.h"
@@ -18,6 +20,10 @@ enum { VARINT = 0, FIXED = 1, BYTES = 2 };
 /* An upper bound for the total size of the tags, numbers and lengths in a
  * message. */
 #define HEAD_MAX ((size_t)192)
+#define ONE_BYTE_VARINT_MAX 0x7f
+#define REQUEST_TAG ((uint64_t)PEER__HEAD__BODY_REQUEST << 3 | BYTES)
+/* The size of the three fixed64 fields of a forwarded request. */
+#define REQUEST_NUMBERS_SIZE (3 * (1 + sizeof(uint64_t)))
 
 /* ---- Encoding. */
 
@@ -204,6 +210,51 @@ size_t pb_quick_put_znode(const Disk__Znode *znode, struct buf *out)
     }
     if (znode->has_ephemeral_owner) {
         to = put_fixed64_field(to, 10, znode->ephemeral_owner);
+    }
+    out->len = before + (size_t)(to - begin);
+    return out->len - before;
+}
+
+/* Returns the size of an encoded auth ID whose lengths each need one byte. */
+static size_t auth_size(const Peer__Auth *auth)
+{
+    return 6 + auth->scheme.len + auth->id.len;
+}
+
+size_t pb_quick_put_request(const Peer__Head *head, struct buf *out)
+{
+    const Peer__Request *request = head->request;
+    size_t before = out->len, size = REQUEST_NUMBERS_SIZE;
+    uint8_t *begin, *to, *length;
+
+    if (head->body_case != PEER__HEAD__BODY_REQUEST || head->has_observer ||
+        head->n_payload_sizes != 1) {
+        return 0;
+    }
+    for (size_t i = 0; i < request->n_auth; i++) {
+        if (auth_size(request->auth[i]) > ONE_BYTE_VARINT_MAX) {
+            return 0;
+        }
+        size += 2 + auth_size(request->auth[i]);
+    }
+    begin = buf_extend(out, HEAD_MAX + size);
+    to = put_varint_field(begin, 1, head->type);
+    to = put_varint_field(to, 2, head->epoch);
+    to = put_fixed64_field(to, 3, head->zxid);
+    *to++ = TAG(4, BYTES);
+    length = to;
+    to = write_varint(length + 1, head->payload_sizes[0]);
+    *length = (uint8_t)(to - length - 1);
+    to = write_varint(write_varint(to, REQUEST_TAG), size);
+    to = put_fixed64_field(to, 1, request->session_id);
+    to = put_fixed64_field(to, 2, request->attachment);
+    to = put_fixed64_field(to, 3, request->origin_request);
+    for (size_t i = 0; i < request->n_auth; i++) {
+        *to++ = TAG(4, BYTES);
+        *to++ = (uint8_t)auth_size(request->auth[i]);
+        to = put_bytes(to, 1, &request->auth[i]->scheme);
+        to = put_bytes(to, 2, &request->auth[i]->id);
+        to = put_varint_field(to, 3, request->auth[i]->super != 0);
     }
     out->len = before + (size_t)(to - begin);
     return out->len - before;
@@ -428,4 +479,84 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
     pb_acl_from_protobuf(NULL, 0, false, NULL, &record->acl,
                          &record->acl_count);
     return true;
+}
+
+static bool get_uint32(struct slice *from, uint32_t *value)
+{
+    uint64_t number;
+
+    if (!get_varint(from, &number) || number > UINT32_MAX) {
+        return false;
+    }
+    *value = (uint32_t)number;
+    return true;
+}
+
+static bool get_auth(struct slice from, Peer__Auth *auth)
+{
+    struct slice scheme, id;
+
+    if (!consume_tag(&from, TAG(1, BYTES)) || !get_bytes(&from, &scheme) ||
+        !consume_tag(&from, TAG(2, BYTES)) || !get_bytes(&from, &id) ||
+        !consume_tag(&from, TAG(3, VARINT)) || from.len != 1 ||
+        from.ptr[0] > 1) {
+        return false;
+    }
+    *auth = (Peer__Auth)PEER__AUTH__INIT;
+    auth->scheme = pb_bytes_from_slice(scheme);
+    auth->id = pb_bytes_from_slice(id);
+    auth->super = from.ptr[0];
+    return true;
+}
+
+static bool get_request(struct slice from, struct peer_body *body)
+{
+    Peer__Request *request = &body->request;
+    struct slice auth;
+
+    *request = (Peer__Request)PEER__REQUEST__INIT;
+    request->auth = body->few_pointers;
+    if (!consume_tag(&from, TAG(1, FIXED)) ||
+        !get_fixed64(&from, &request->session_id) ||
+        !consume_tag(&from, TAG(2, FIXED)) ||
+        !get_fixed64(&from, &request->attachment) ||
+        !consume_tag(&from, TAG(3, FIXED)) ||
+        !get_fixed64(&from, &request->origin_request)) {
+        return false;
+    }
+    for (size_t i = 0; from.len > 0; i++) {
+        if (i == PEER_AUTH_FEW || !consume_tag(&from, TAG(4, BYTES)) ||
+            !get_bytes(&from, &auth) || !get_auth(auth, &body->few_auth[i])) {
+            return false;
+        }
+        request->auth[request->n_auth++] = &body->few_auth[i];
+    }
+    return true;
+}
+
+bool pb_quick_get_request(struct slice from, struct arena *arena,
+                          struct peer_body *body, Peer__Head *head)
+{
+    struct slice sizes, request;
+    uint64_t tag;
+
+    *head = (Peer__Head)PEER__HEAD__INIT;
+    if (!consume_tag(&from, TAG(1, VARINT)) ||
+        !get_uint32(&from, &head->type) || head->type != PEER_REQUEST ||
+        !consume_tag(&from, TAG(2, VARINT)) ||
+        !get_uint32(&from, &head->epoch) ||
+        !consume_tag(&from, TAG(3, FIXED)) ||
+        !get_fixed64(&from, &head->zxid) ||
+        !consume_tag(&from, TAG(4, BYTES)) || !get_bytes(&from, &sizes) ||
+        !get_varint(&from, &tag) || tag != REQUEST_TAG ||
+        !get_bytes(&from, &request) || from.len > 0) {
+        return false;
+    }
+    head->n_payload_sizes = 1;
+    head->payload_sizes = ARENA_NEW(arena, uint32_t, 1);
+    head->body_case = PEER__HEAD__BODY_REQUEST;
+    head->request = &body->request;
+    /* Copy the request into the arena, because the auth IDs point into it. */
+    return get_uint32(&sizes, head->payload_sizes) && sizes.len == 0 &&
+           get_request(arena_copy(arena, request), body);
 }

@@ -1,6 +1,6 @@
 /* Fast paths, internal to proto/, that encode and decode the most common
- * transactions and znode records. They use the same encoding as protobuf-c and
- * take a tenth of the time.
+ * transactions, znode records and forwarded requests. They use the same
+ * encoding as protobuf-c and take a tenth of the time.
  *
  * Each function returns 0 or false if it does not support the message. The
  * encoders then write nothing, and the caller must fall back to protobuf-c. */
@@ -11,6 +11,8 @@
 #include "base/buf.h"
 
 struct Disk__Znode;
+struct Peer__Head;
+struct peer_body;
 struct txn;
 struct znode_record;
 
@@ -27,5 +29,13 @@ size_t pb_quick_put_znode(const struct Disk__Znode *znode, struct buf *out);
  * bytes. Returns false and leaves *record undefined if the fast path does not
  * apply. */
 bool pb_quick_get_znode(struct slice bytes, struct znode_record *record);
+/* Appends the head of a REQUEST message to out. Returns the encoded size, or 0
+ * for any other message and for a request with a long auth ID. */
+size_t pb_quick_put_request(const struct Peer__Head *head, struct buf *out);
+/* Decodes the head of a REQUEST message, which then points into body and the
+ * arena. Returns false and leaves both undefined if the fast path does not
+ * apply. */
+bool pb_quick_get_request(struct slice bytes, struct arena *arena,
+                          struct peer_body *body, struct Peer__Head *head);
 
 #endif

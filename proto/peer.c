@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/pb.h"
+#include "proto/pb_quick.h"
 #include "proto/peer_body.h"
 #include "proto/server_id.h"
 
@@ -114,7 +115,9 @@ static void copy_payloads(const Peer__Head *head, const uint8_t *bytes,
 int peer_msg_decode(struct slice frame, struct arena *arena,
                     struct peer_msg *msg)
 {
-    const Peer__Head *head;
+    Peer__Head quick;
+    const Peer__Head *head = &quick;
+    struct peer_body body;
     uint32_t head_len;
     struct slice rest;
     int err;
@@ -134,8 +137,11 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
     if (head_len > rest.len) {
         return ERR_MALFORMED;
     }
-    head = pb_unpack(&peer__head__descriptor, arena,
-                     slice_make(rest.ptr, head_len));
+    if (!pb_quick_get_request(slice_make(rest.ptr, head_len), arena, &body,
+                              &quick)) {
+        head = pb_unpack(&peer__head__descriptor, arena,
+                         slice_make(rest.ptr, head_len));
+    }
     if (head == NULL || head->observer > SERVER_ID_MAX) {
         return ERR_MALFORMED;
     }
@@ -217,7 +223,9 @@ void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out)
     fill_payload_sizes(msg, head.payload_sizes);
     peer_body_to_protobuf(&body, msg, &head);
     (void)buf_extend(out, LENGTH_SIZE + PREFIX_SIZE);
-    pb_pack(&head.base, out);
+    if (pb_quick_put_request(&head, out) == 0) {
+        pb_pack(&head.base, out);
+    }
     peer_body_deinit(&body);
     mem_free(many);
     write_frame_prefix(msg, out->data + begin,

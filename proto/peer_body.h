@@ -10,7 +10,7 @@
 /* The number of auth IDs that can be encoded without a heap allocation. */
 #define PEER_AUTH_FEW 8
 
-/* Temporary storage for encoding the body of one message. */
+/* Temporary storage for encoding or decoding the body of one message. */
 struct peer_body {
     union {
         Peer__Vote vote;

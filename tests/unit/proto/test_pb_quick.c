@@ -1,7 +1,9 @@
 /* Compares Corral's fast protobuf codec with protobuf-c. */
 #include <criterion/criterion.h>
 
+#include "proto/pb.h"
 #include "proto/pb_quick.h"
+#include "proto/peer_body.h"
 #include "proto/record.h"
 #include "proto/record.pb-c.h"
 #include "proto/txn.h"
@@ -120,4 +122,90 @@ Test(proto_fast_protobuf, fast_decoder_agrees_with_protobuf_c)
         arena_reset(arena);
     }
     cr_assert_gt(read, 3);
+}
+
+/* Packs the head of a forwarded request into `bytes` with protobuf-c. Returns
+ * true if the fast encoder supports the request, and then compares them. */
+static bool pack_request(size_t auth_count, size_t id_len, uint32_t size)
+{
+    static const uint8_t id[256] = "user:hash";
+    struct zk_auth auth[PEER_AUTH_FEW + 1];
+    struct peer_msg msg = {.type = PEER_REQUEST,
+                           .request = {.session_id = UINT64_MAX,
+                                       .attachment = 2,
+                                       .origin_request = 3,
+                                       .auth = auth,
+                                       .auth_count = (uint32_t)auth_count}};
+    Peer__Head head = PEER__HEAD__INIT;
+    struct peer_body body;
+    struct buf quick = {0};
+    bool supported;
+
+    for (size_t i = 0; i < auth_count; i++) {
+        auth[i] = (struct zk_auth){.scheme = SLICE_LITERAL("digest"),
+                                   .id = slice_make(id, id_len),
+                                   .super = i % 2 == 1};
+    }
+    head.type = PEER_REQUEST;
+    head.epoch = size;
+    head.zxid = 4;
+    head.n_payload_sizes = 1;
+    head.payload_sizes = &size;
+    peer_body_to_protobuf(&body, &msg, &head);
+    buf_clear(&bytes);
+    pb_pack(&head.base, &bytes);
+    supported = pb_quick_put_request(&head, &quick) > 0;
+    cr_assert(supported ? slice_equal(buf_bytes(&quick), buf_bytes(&bytes))
+                        : quick.len == 0);
+    peer_body_deinit(&body);
+    buf_deinit(&quick);
+    return supported;
+}
+
+/* Returns true if the fast decoder accepts the bytes, and then checks that
+ * protobuf-c decodes the same request. */
+static bool expect_same_request(struct slice from)
+{
+    const Peer__Head *slow = pb_unpack(&peer__head__descriptor, arena, from);
+    struct peer_body body;
+    struct buf packed = {0};
+    Peer__Head quick;
+
+    if (!pb_quick_get_request(from, arena, &body, &quick)) {
+        return false;
+    }
+    cr_assert_not_null(slow);
+    pb_pack(&slow->base, &packed);
+    expect_packed(&quick.base, buf_bytes(&packed));
+    buf_deinit(&packed);
+    return true;
+}
+
+Test(proto_fast_protobuf, request_encoding_matches_protobuf_c)
+{
+    for (size_t count = 0; count <= PEER_AUTH_FEW + 1; count++) {
+        for (size_t len = 0; len < 256; len++) {
+            cr_assert_eq(pack_request(count, len, UINT32_MAX >> len % 32),
+                         count == 0 || len <= 115);
+            cr_assert_eq(expect_same_request(buf_bytes(&bytes)),
+                         count <= PEER_AUTH_FEW);
+        }
+        arena_reset(arena);
+    }
+}
+
+Test(proto_fast_protobuf, fast_request_decoder_agrees_with_protobuf_c)
+{
+    cr_assert(pack_request(2, 9, 300));
+    for (size_t at = 0; at < bytes.len; at++) {
+        uint8_t was = bytes.data[at];
+
+        cr_assert_not(expect_same_request(slice_make(bytes.data, at)));
+        for (unsigned value = 0; value <= UINT8_MAX; value++) {
+            bytes.data[at] = (uint8_t)value;
+            (void)expect_same_request(buf_bytes(&bytes));
+        }
+        bytes.data[at] = was;
+        arena_reset(arena);
+    }
 }
