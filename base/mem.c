@@ -67,6 +67,7 @@ static void *alloc_from_cache(size_t size)
         return malloc(CLASS_BYTES(index));
     }
     list->first = *block;
+    __builtin_prefetch(list->first);
     list->bytes -= CLASS_BYTES(index);
     return block;
 }

@@ -10,6 +10,7 @@
  * in load do not reallocate it. */
 #define CAPACITY_RETAINED 8192
 #define PREFETCH_DISTANCE 4
+#define HEADER_PREFETCH_DISTANCE 12
 
 void proposal_cache_init(struct proposal_cache *cache, zxid_t last)
 {
@@ -45,6 +46,14 @@ static void shrink_ring(struct proposal_cache *cache)
     }
     if (capacity != cache->capacity) {
         resize_ring(cache, capacity);
+    }
+}
+
+void proposal_cache_prefetch(const struct proposal_cache *cache, size_t index)
+{
+    if (index + HEADER_PREFETCH_DISTANCE < cache->count) {
+        prefetch(entry_at(cache, index + HEADER_PREFETCH_DISTANCE)->payload,
+                 CACHE_LINE);
     }
 }
 

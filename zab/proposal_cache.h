@@ -68,6 +68,9 @@ size_t proposal_cache_index_after(const struct proposal_cache *cache,
  * of cached proposals. The pointer is valid until the cache is modified. */
 const struct proposal *proposal_cache_at(const struct proposal_cache *cache,
                                          size_t index);
+/* Prefetches the header of a payload that follows the given index, for a loop
+ * that visits consecutive proposals. */
+void proposal_cache_prefetch(const struct proposal_cache *cache, size_t index);
 /* Returns the total payload size of the proposals in the range (from, to]. Each
  * bound must be a cached zxid or the zxid just before the cache. Returns
  * SIZE_MAX if the start of the range is not cached. */

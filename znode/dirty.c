@@ -8,7 +8,7 @@
 #include "proto/record.h"
 #include "znode/tree_internal.h"
 
-#define PREFETCH_DISTANCE 4
+#define PREFETCH_DISTANCE 8
 /* Limits the work of one call of tree_encode_dirty(), measured in bytes of
  * znode data. A byte of a path costs several times as much, because the path
  * must be assembled from the names of the znode's ancestors. */

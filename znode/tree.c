@@ -362,13 +362,28 @@ void tree_prefetch(const struct tree *tree, struct slice path)
     __builtin_prefetch(hash_table_bucket(&tree->nodes, hash_path(tree, path)));
 }
 
-void tree_prefetch_node(const struct tree *tree, struct slice path)
+/* Makes a separate pass for each level of pointers, so that the cache misses of
+ * all paths overlap. */
+void tree_prefetch_znodes(const struct tree *tree, const struct slice *paths,
+                          size_t count)
 {
-    const char *link =
-        (const char *)hash_table_first(&tree->nodes, hash_path(tree, path));
+    const struct hash_link *links[TREE_PREFETCH_MAX];
+    uint32_t hashes[TREE_PREFETCH_MAX];
 
-    if (link != NULL) {
-        prefetch(link, EXPECTED_SIZE);
+    CHECK(count <= TREE_PREFETCH_MAX);
+    for (size_t i = 0; i < count; i++) {
+        hashes[i] = hash_path(tree, paths[i]);
+        __builtin_prefetch(hash_table_bucket(&tree->nodes, hashes[i]));
+    }
+    for (size_t i = 0; i < count; i++) {
+        links[i] = hash_table_first(&tree->nodes, hashes[i]);
+        __builtin_prefetch(links[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (links[i] != NULL) {
+            prefetch(links[i]->hash == hashes[i] ? links[i] : links[i]->chain,
+                     EXPECTED_SIZE + CACHE_LINE);
+        }
     }
 }
 

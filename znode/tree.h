@@ -43,11 +43,13 @@ const struct znode *tree_find_checked(const struct tree *tree,
                                       struct slice path);
 void tree_check_children_count(const struct tree *tree,
                                const struct znode *node);
-/* These functions prefetch memory for a lookup of path in two stages.
- * tree_prefetch() loads the hash bucket. Once the bucket is cached,
- * tree_prefetch_node() loads the znode that the lookup will probably find. */
+/* Prefetches the hash bucket for a lookup of path. */
 void tree_prefetch(const struct tree *tree, struct slice path);
-void tree_prefetch_node(const struct tree *tree, struct slice path);
+#define TREE_PREFETCH_MAX 16
+/* Prefetches the znodes that the lookups of up to TREE_PREFETCH_MAX paths will
+ * probably find. */
+void tree_prefetch_znodes(const struct tree *tree, const struct slice *paths,
+                          size_t count);
 /* Returns the number of znodes as ZooKeeper reports it, which counts the root
  * twice. The result is one more than the number of znode records in a
  * checkpoint, and is 5 for a new tree. */

@@ -82,7 +82,8 @@ struct held_frame {
      * frame is stored in the same block and will free it. */
     void *block;
     /* The number of unused bytes after this frame in its allocation. */
-    size_t spare_bytes;
+    uint32_t spare_bytes;
+    bool prefetched; /* See prefetch_inbox(). */
     struct client_frame frame;
     uint8_t bytes[];
 };
@@ -718,10 +719,10 @@ void admit_waiting_frames(struct replica *r, struct conn *conn);
 
 /* ---- prefetch.c */
 /* These functions prefetch the znodes for the items at the front of a queue. In
- * a large tree, each lookup would otherwise miss the CPU cache twice. */
+ * a large tree, each lookup would otherwise miss the CPU cache twice. The last
+ * two functions do nothing until the previous group has been used up. */
 void prefetch_queued_txns(const struct replica *r);
-void prefetch_inbox(const struct replica *r, const struct conn *conn);
-void prefetch_learner_requests(const struct replica *r,
-                               const struct ring *requests);
+void prefetch_inbox(const struct replica *r, struct conn *conn);
+void prefetch_learner_requests(const struct replica *r, struct ring *requests);
 
 #endif

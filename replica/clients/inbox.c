@@ -29,14 +29,14 @@ static struct held_frame *alloc_held_frame(struct conn *conn, size_t size)
         if (last->spare_bytes >= size) {
             held = (void *)((uint8_t *)last + held_frame_size(&last->frame));
             held->block = last->block;
-            held->spare_bytes = last->spare_bytes - size;
+            held->spare_bytes = (uint32_t)(last->spare_bytes - size);
             last->block = NULL;
             return held;
         }
     }
     held = mem_alloc(block_size);
     held->block = held;
-    held->spare_bytes = block_size - size;
+    held->spare_bytes = (uint32_t)(block_size - size);
     return held;
 }
 
@@ -47,6 +47,7 @@ void inbox_add(struct replica *r, struct conn *conn,
     struct held_frame *held = alloc_held_frame(conn, held_frame_size(frame));
 
     held->frame = *frame;
+    held->prefetched = false;
     if (frame->blob != NULL) {
         (void)blob_ref(frame->blob);
     } else {

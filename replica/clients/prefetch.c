@@ -12,6 +12,15 @@
 /* Hashing a longer path again would cost more than the cache misses. */
 #define PREFETCH_PATH_MAX 256
 
+_Static_assert(REPLICA_PREFETCH_MAX <= TREE_PREFETCH_MAX,
+               "the tree must be able to prefetch a whole group");
+
+/* Returns the path if it is short enough to prefetch, or else an empty path. */
+static struct slice if_short(struct slice path)
+{
+    return path.len <= PREFETCH_PATH_MAX ? path : (struct slice){NULL, 0};
+}
+
 /* Guesses the path of a request without decoding it. In most requests, the path
  * follows the xid and the opcode. */
 static struct slice guess_request_path(struct slice frame)
@@ -22,19 +31,22 @@ static struct slice guess_request_path(struct slice frame)
         return (struct slice){NULL, 0};
     }
     len = bytes_load32(frame.ptr + 8);
-    return slice_make(frame.ptr + 12, len <= frame.len - 12 ? len : 0);
+    return if_short(
+        slice_make(frame.ptr + 12, len <= frame.len - 12 ? len : 0));
 }
 
 void replica_prefetch(const struct replica *r,
                       const struct replica_prefetched *frames, size_t count)
 {
     const struct conn *conns[REPLICA_PREFETCH_MAX];
+    struct slice paths[REPLICA_PREFETCH_MAX] = {0};
 
     CHECK(count <= REPLICA_PREFETCH_MAX);
     for (size_t i = 0; i < count; i++) {
         map_prefetch_number(&r->conns.by_id, frames[i].conn_id);
-        tree_prefetch(r->tree, guess_request_path(frames[i].frame));
+        paths[i] = guess_request_path(frames[i].frame);
     }
+    tree_prefetch_znodes(r->tree, paths, count);
     for (size_t i = 0; i < count; i++) {
         struct map_link *link =
             map_peek_candidate_number(&r->conns.by_id, frames[i].conn_id);
@@ -43,7 +55,6 @@ void replica_prefetch(const struct replica *r,
         if (conns[i] != NULL) {
             prefetch(conns[i], sizeof(*conns[i]));
         }
-        tree_prefetch_node(r->tree, guess_request_path(frames[i].frame));
     }
     for (size_t i = 0; i < count; i++) {
         if (conns[i] != NULL && conns[i]->session != NULL) {
@@ -59,7 +70,7 @@ void prefetch_queued_txns(const struct replica *r)
 {
     size_t count = min_size(r->route.queue.count, REPLICA_PREFETCH_MAX),
            found = 0;
-    struct slice paths[REPLICA_PREFETCH_MAX];
+    struct slice paths[REPLICA_PREFETCH_MAX] = {0};
 
     for (size_t i = 0; i < count; i++) {
         const struct queued_effect *next = ring_at(&r->route.queue, i);
@@ -72,56 +83,63 @@ void prefetch_queued_txns(const struct replica *r)
     for (size_t i = 0; i < count; i++) {
         const struct queued_effect *next = ring_at(&r->route.queue, i);
 
-        if (next->type != ZAB_DELIVER) {
-            continue;
-        }
-        paths[found] = txn_guess_path(blob_bytes(next->payload));
-        if (paths[found].len > 0 && paths[found].len <= PREFETCH_PATH_MAX) {
-            tree_prefetch(r->tree, paths[found++]);
+        if (next->type == ZAB_DELIVER) {
+            paths[found++] =
+                if_short(txn_guess_path(blob_bytes(next->payload)));
         }
     }
-    for (size_t i = 0; i < found; i++) {
-        tree_prefetch_node(r->tree, paths[i]);
+    tree_prefetch_znodes(r->tree, paths, found);
+}
+
+void prefetch_inbox(const struct replica *r, struct conn *conn)
+{
+    struct slice paths[TREE_PREFETCH_MAX];
+    size_t found = 0;
+
+    if (tree_count(r->tree) < PREFETCH_ZNODES_MIN) {
+        return;
+    }
+    for (struct list *at = conn->inbox.next;
+         at != &conn->inbox && found < TREE_PREFETCH_MAX; at = at->next) {
+        struct held_frame *held = LIST_ENTRY(at, struct held_frame, link);
+
+        if (held->prefetched) {
+            return;
+        }
+        held->prefetched = true;
+        prefetch(at->next, 4 * CACHE_LINE);
+        paths[found++] = guess_request_path(held->frame.bytes);
+    }
+    if (found > 0) {
+        tree_prefetch_znodes(r->tree, paths, found);
     }
 }
 
-/* Prefetches the znode of the next request, and the hash bucket of the request
- * after that. */
-static void prefetch_requests(const struct replica *r, struct slice next,
-                              struct slice later)
+void prefetch_learner_requests(const struct replica *r, struct ring *requests)
 {
-    next = guess_request_path(next);
-    later = guess_request_path(later);
-    if (max_size(next.len, later.len) <= PREFETCH_PATH_MAX) {
-        tree_prefetch_node(r->tree, next);
-        tree_prefetch(r->tree, later);
+    size_t count = min_size(requests->count, TREE_PREFETCH_MAX), found = 0;
+    struct slice paths[TREE_PREFETCH_MAX];
+
+    if (tree_count(r->tree) < PREFETCH_ZNODES_MIN) {
+        return;
     }
-}
+    for (size_t i = 0; i < count; i++) {
+        struct learner_request *next = ring_at(requests, i);
 
-void prefetch_inbox(const struct replica *r, const struct conn *conn)
-{
-    struct list *next = conn->inbox.next, *later = next->next;
-
-    if (later != &conn->inbox && tree_count(r->tree) >= PREFETCH_ZNODES_MIN) {
-        prefetch(later->next, 4 * CACHE_LINE);
-        prefetch_requests(
-            r, LIST_ENTRY(next, struct held_frame, link)->frame.bytes,
-            LIST_ENTRY(later, struct held_frame, link)->frame.bytes);
+        if (next->prefetched) {
+            return;
+        }
+        next->prefetched = true;
+        prefetch(next->payload, 4 * CACHE_LINE);
     }
-}
+    for (size_t i = 0; i < count; i++) {
+        const struct learner_request *next = ring_at(requests, i);
 
-static struct blob *payload_at(const struct ring *requests, size_t index)
-{
-    return ((const struct learner_request *)ring_at(requests, index))->payload;
-}
-
-void prefetch_learner_requests(const struct replica *r,
-                               const struct ring *requests)
-{
-    if (requests->count > 2 && tree_count(r->tree) >= PREFETCH_ZNODES_MIN &&
-        payload_at(requests, 0) != NULL && payload_at(requests, 1) != NULL) {
-        prefetch(payload_at(requests, 2), 4 * CACHE_LINE);
-        prefetch_requests(r, blob_bytes(payload_at(requests, 0)),
-                          blob_bytes(payload_at(requests, 1)));
+        if (next->payload != NULL) {
+            paths[found++] = guess_request_path(blob_bytes(next->payload));
+        }
+    }
+    if (found > 0) {
+        tree_prefetch_znodes(r->tree, paths, found);
     }
 }

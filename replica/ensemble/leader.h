@@ -50,6 +50,7 @@ struct learner_request {
      * cannot have seen a later transaction. The exception is the epoch's
      * initial history, which the leader applies before it handles requests. */
     zxid_t zxid_committed;
+    bool prefetched; /* See prefetch_learner_requests(). */
 };
 /* A server that has forwarded requests to this leader. */
 struct forwarder {
