@@ -14,8 +14,11 @@
 #define DELTA_BYTES_MAX ((uint64_t)32 << 20)
 /* If memory and disk space permit, the buffer may be BUFFER_FACTOR times as
  * large, so that fewer versions of frequently changed znodes are written and
- * merged. The buffer then needs at most 1/SPACE_SHARE of the free space. */
+ * merged. For a small tree, it may be as large as the files, up to
+ * SMALL_TREE_BYTES. The buffer needs at most 1/SPACE_SHARE of the free space.
+ */
 #define BUFFER_FACTOR 8
+#define SMALL_TREE_BYTES ((uint64_t)16 << 20)
 #define SPACE_SHARE 16
 /* The default size at which the buffered records of an incoming checkpoint are
  * moved to a temporary file. Even under the heaviest ordinary load, a
@@ -25,7 +28,7 @@
  * the replay time even if few znodes change, a delta is written after TXNS_MIN
  * transactions, or after one transaction per TXNS_SHARE znodes if that is
  * more. */
-#define TXNS_MIN 32768
+#define TXNS_MIN 131072
 #define TXNS_SHARE 4
 /* The number of bytes to merge for each byte of new records. The factor ensures
  * that a merge finishes before the deltas have grown much. */
@@ -114,8 +117,10 @@ static uint64_t flush_threshold(const struct checkpoint *checkpoint)
 {
     uint64_t limit = min_size(checkpoint->fs->checkpoint_bytes,
                               checkpoint->merge_space / SPACE_SHARE);
+    uint64_t share = share_of_files(checkpoint);
+    uint64_t small = min_size(DELTA_SHARE * share, SMALL_TREE_BYTES);
 
-    limit = min_size(BUFFER_FACTOR * share_of_files(checkpoint), limit);
+    limit = min_size(max_size(BUFFER_FACTOR * share, small), limit);
     return max_size(usual_delta_bytes(checkpoint),
                     checkpoint_stagger(checkpoint, limit));
 }

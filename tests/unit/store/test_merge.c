@@ -185,3 +185,24 @@ Test(store_merge, repeated_changes_stay_in_memory_if_there_is_space)
     cr_assert_eq(checkpoint_durable_zxid(checkpoint), tree.zxid);
     expect_all_znodes_after_restart();
 }
+
+Test(store_merge, changes_to_most_of_a_small_tree_stay_in_memory)
+{
+    struct checkpoint *checkpoint = &bench.store->checkpoint;
+    zxid_t durable;
+
+    write_znodes(0, 10 * FILE_ZNODES, DATA_SIZE);
+    durable = checkpoint_durable_zxid(checkpoint);
+    force_flush = false;
+    checkpoint->fs->checkpoint_bytes = 32 << 20;
+    for (int i = 0; i < 3; i++) {
+        checkpoint->merge_space = 1 << 30;
+        write_znodes(0, 7 * FILE_ZNODES, DATA_SIZE);
+    }
+    cr_assert_eq(checkpoint_durable_zxid(checkpoint), durable);
+    /* A server with little memory keeps its smaller buffer. */
+    checkpoint->fs->checkpoint_bytes = 2 << 20;
+    write_znodes(0, FILE_ZNODES, DATA_SIZE);
+    cr_assert_eq(checkpoint_durable_zxid(checkpoint), tree.zxid);
+    expect_all_znodes_after_restart();
+}
