@@ -334,6 +334,38 @@ static bool is_invisible(uint32_t character, bool in_name)
     return false;
 }
 
+static bool is_printable_ascii(uint8_t c)
+{
+    return c >= 0x20 && c < 0x7f;
+}
+
+/* Appends the printable ASCII characters at the start of bytes, and returns
+ * their number. */
+static size_t append_printable(struct buf *out, struct slice bytes)
+{
+    size_t len = 0;
+
+    while (len < bytes.len && is_printable_ascii(bytes.ptr[len])) {
+        len++;
+    }
+    buf_append(out, slice_make(bytes.ptr, len));
+    return len;
+}
+
+static void format_hex_byte(uint8_t *to, uint8_t byte)
+{
+    static const uint8_t digits[] = "0123456789abcdef";
+
+    to[0] = digits[byte >> 4];
+    to[1] = digits[byte & 15];
+}
+
+static void append_byte_escape(struct buf *out, uint8_t byte)
+{
+    buf_append_text(out, "\\x");
+    format_hex_byte(buf_extend(out, 2), byte);
+}
+
 void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how)
 {
     size_t blanks = 0; /* Number of trailing spaces in a name. */
@@ -343,21 +375,22 @@ void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how)
         bytes.len--;
         blanks++;
     }
-    for (size_t i = 0; i < bytes.len;) {
+    for (size_t i = append_printable(out, bytes); i < bytes.len;
+         i += append_printable(out, slice_after(bytes, i))) {
         uint32_t character = 0;
         size_t len = utf8_decode(slice_after(bytes, i), &character);
         bool keep =
             how == CLI_ESCAPE_TEXT && (character == '\n' || character == '\t');
 
         if (len == 0) {
-            buf_printf(out, "\\x%02x", bytes.ptr[i]);
+            append_byte_escape(out, bytes.ptr[i]);
             len = 1;
         } else if (!is_invisible(character, how == CLI_ESCAPE_NAME) || keep) {
             buf_append(out, slice_make(bytes.ptr + i, len));
         } else if (character == '\n' || character == '\t') {
             buf_append_text(out, character == '\n' ? "\\n" : "\\t");
         } else if (character < 0x100) {
-            buf_printf(out, "\\x%02x", character);
+            append_byte_escape(out, (uint8_t)character);
         } else {
             buf_printf(out, "\\u{%x}", character);
         }
@@ -394,21 +427,20 @@ void cli_hex_dump(struct buf *out, struct slice bytes)
 {
     for (size_t line = 0; line < bytes.len; line += 16) {
         size_t n = min_size(bytes.len - line, 16);
+        uint8_t *columns;
 
         buf_printf(out, "%08zx ", line);
-        for (size_t i = 0; i < 16; i++) {
-            buf_append_text(out, i == 8 ? "  " : " ");
-            if (i < n) {
-                buf_printf(out, "%02x", bytes.ptr[line + i]);
-            } else {
-                buf_append_text(out, "  ");
-            }
+        /* Each byte takes three columns, and a space divides the two halves. */
+        columns = memset(buf_extend(out, 3 * 16 + 1), ' ', 3 * 16 + 1);
+        for (size_t i = 0; i < n; i++) {
+            format_hex_byte(columns + 1 + 3 * i + i / 8, bytes.ptr[line + i]);
         }
         buf_append_text(out, "  |");
+        columns = buf_extend(out, n);
         for (size_t i = 0; i < n; i++) {
             uint8_t c = bytes.ptr[line + i];
 
-            buf_printf(out, "%c", c >= 0x20 && c < 0x7f ? c : '.');
+            columns[i] = is_printable_ascii(c) ? c : '.';
         }
         buf_append_text(out, "|\n");
     }

@@ -310,6 +310,30 @@ static void check_json(struct slice json, const char *wanted)
     buf_deinit(&out);
 }
 
+Test(cli_text, every_single_byte_is_escaped_and_dumped_correctly)
+{
+    for (unsigned byte = 0; byte < 256; byte++) {
+        const uint8_t text[] = {'<', (uint8_t)byte, '>'};
+        bool printable = byte >= ' ' && byte <= '~';
+        struct buf out = {0}, wanted = {0};
+
+        cli_escape(&out, slice_make(text, 3), CLI_ESCAPE_LINE);
+        if (byte == '\n' || byte == '\t') {
+            buf_printf(&wanted, "<\\%c>", byte == '\n' ? 'n' : 't');
+        } else if (printable) {
+            buf_printf(&wanted, "<%c>", (int)byte);
+        } else {
+            buf_printf(&wanted, "<\\x%02x>", byte);
+        }
+        cli_hex_dump(&out, slice_make(text, 3));
+        buf_printf(&wanted, "00000000  3c %02x %-42s  |<%c>|\n", byte, "3e",
+                   printable ? (int)byte : '.');
+        cr_expect_str_eq(buf_text(&out), buf_text(&wanted));
+        buf_deinit(&out);
+        buf_deinit(&wanted);
+    }
+}
+
 Test(cli_text, terminal_control_characters_are_escaped_in_json)
 {
     check_json(SLICE_LITERAL("{\"a\":\"\\u001b\\\\ x\"}"),

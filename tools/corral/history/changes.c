@@ -83,8 +83,10 @@ static void print_patch_line(void *arg, char sign, struct slice line)
         line.ptr + line.len != patch->shown_end) {
         line.len--;
     }
-    buf_printf(&text, INDENT "%c%s%s", sign, sign == '.' ? ".." : " ",
-               patch->label);
+    buf_append_text(&text, INDENT);
+    *buf_extend(&text, 1) = (uint8_t)sign;
+    buf_append_text(&text, sign == '.' ? ".." : " ");
+    buf_append_text(&text, patch->label);
     cli_escape(&text, line, CLI_ESCAPE_LINE);
     cli_println(patch->cli,
                 sign == '-'   ? CLI_RED

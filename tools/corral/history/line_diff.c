@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 
 #define CONTEXT_LINES                                      \
@@ -47,25 +48,36 @@ static struct text split_lines(struct slice bytes)
 /* Builds the LCS table. The cell at i * (columns + 1) + j holds the LCS length
  * of a[i...] and b[j...], which is at most the square root of TABLE_MAX.
  * Returns NULL if the table would be too large. The caller must free the
- * result. */
+ * result.
+ *
+ * Lines are compared by their hashes. A collision can only lengthen the diff,
+ * because compute_edits() compares the lines themselves. */
 static uint16_t *build_lcs_table(const struct slice *a, size_t rows,
                                  const struct slice *b, size_t columns)
 {
     size_t wide = columns + 1;
     uint16_t *common;
+    uint64_t *hashes;
 
     if (rows + 1 > TABLE_MAX / wide) {
         return NULL;
     }
     common = MEM_ARRAY(uint16_t, (rows + 1) * wide);
+    hashes = MEM_ARRAY(uint64_t, columns);
+    for (size_t j = 0; j < columns; j++) {
+        hashes[j] = hash_bytes(0, b[j]);
+    }
     for (size_t i = rows; i-- > 0;) {
+        uint64_t hash = hash_bytes(0, a[i]);
+
         for (size_t j = columns; j-- > 0;) {
             uint16_t *at = &common[i * wide + j];
 
-            *at = slice_equal(a[i], b[j]) ? (uint16_t)(at[wide + 1] + 1)
-                                          : (uint16_t)max_size(at[wide], at[1]);
+            *at = hash == hashes[j] ? (uint16_t)(at[wide + 1] + 1)
+                                    : (uint16_t)max_size(at[wide], at[1]);
         }
     }
+    mem_free(hashes);
     return common;
 }
 
