@@ -131,6 +131,9 @@ struct api_session {
     struct list locks;
     struct child_list
         *names; /* the cached list of children, or NULL (children.c) */
+    /* where the last listing of past children ended, or NULL. It is a single
+     * allocation (history_reads.c). */
+    struct listing_position *position;
 };
 
 /* Returns the session for a request, and opens a shared session if necessary.

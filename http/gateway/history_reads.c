@@ -14,6 +14,15 @@
 
 enum { CHILDREN = 1000, CHILDREN_MAX = 10000 };
 
+/* Lets the next request for past children continue where the previous request
+ * ended. The history cannot skip to a name, because the response must state how
+ * many children are left. */
+struct listing_position {
+    int64_t zxid, seen;
+    char last[512];  /* the path of the last of the `seen` children */
+    char next[1100]; /* the page token that follows that child */
+};
+
 struct historical_read;
 /* Processes one page of results, and then either completes the response or
  * requests the next page. */
@@ -162,6 +171,11 @@ static void start_historical_read(struct call *call,
         .flags = flags,
         .depth = depth,
         .wait_ms = HISTORY_WAIT_MS};
+    if (depth == 1) {
+        /* Ask only for the parent if an earlier listing may be continued. */
+        reader->pager.options.limit =
+            http_query(call->request, "after") != NULL ? 1 : 1 + (int)limit;
+    }
     request_next_page(reader);
 }
 
@@ -261,11 +275,16 @@ void historical_acl_get(struct call *call)
 
 /* ---- Children ---- */
 
+static const char *name_of(const char *path)
+{
+    return strrchr(path, '/') + 1;
+}
+
 static void write_child(struct historical_read *reader,
                         const struct corral_entry *child)
 {
     struct call *call = reader->call;
-    const char *name = strrchr(child->path, '/') + 1;
+    const char *name = name_of(child->path);
     const char *after = http_query(call->request, "after");
 
     reader->seen++;
@@ -286,19 +305,81 @@ static void write_child(struct historical_read *reader,
     json_close(&call->json, '}');
 }
 
+/* Records that the next page follows the child `last`. */
+static void save_position(const struct historical_read *reader,
+                          const char *last)
+{
+    struct api_session *session = reader->call->session;
+    struct listing_position position = {reader->zxid, reader->seen, "", ""};
+
+    if (strlen(last) < sizeof(position.last) &&
+        strlen(reader->pager.next) < sizeof(position.next)) {
+        strcpy(position.last, last);
+        strcpy(position.next, reader->pager.next);
+        mem_free(session->position);
+        session->position = MEM_NEW(struct listing_position);
+        *session->position = position;
+    }
+}
+
+/* Skips to the session's saved position, if it belongs to this listing and is
+ * not beyond `after`. Returns the name that precedes the next page, or "". */
+static const char *restore_position(struct historical_read *reader,
+                                    const char *after)
+{
+    const struct listing_position *position = reader->call->session->position;
+    struct slice last;
+
+    if (position == NULL || position->zxid != reader->zxid) {
+        return "";
+    }
+    last = slice_from_text(position->last);
+    if (!slice_equal_text(path_parent(last), reader->call->path) ||
+        strcmp(name_of(position->last), after) > 0) {
+        return "";
+    }
+    history_pager_deinit(&reader->pager);
+    reader->pager.options.next = reader->pager.next =
+        mem_copy_text(position->next);
+    reader->seen = position->seen;
+    return name_of(position->last);
+}
+
+/* Prepares the query for the page that follows the entry `last`. Once `after`
+ * has been reached, the query asks for no more children than the response
+ * needs, so that the next request can continue exactly there. */
+static void prepare_next_children(struct historical_read *reader,
+                                  const char *last)
+{
+    const char *after = http_query(reader->call->request, "after");
+    const char *reached = name_of(last);
+
+    after = after != NULL ? after : "";
+    if (reader->seen > 0) {
+        save_position(reader, last);
+    } else {
+        reached = restore_position(reader, after);
+    }
+    reader->pager.options.limit =
+        strcmp(reached, after) >= 0 ? (int)(reader->limit - reader->shown) : 0;
+}
+
 static void handle_children_page(struct historical_read *reader,
                                  const struct corral_page *page)
 {
     struct call *call = reader->call;
+    size_t i = 0;
 
-    for (size_t i = 0; i < page->entries_count && reader->shown < reader->limit;
-         i++) {
+    for (; i < page->entries_count && reader->shown < reader->limit; i++) {
         if (call->out.len == 0) { /* The first entry is the parent. */
             reader->stat = page->entries[i].stat;
             json_open(call_begin_reply(call, call->path), "children", '[');
         } else {
             write_child(reader, &page->entries[i]);
         }
+    }
+    if (reader->pager.next != NULL && i > 0 && i == page->entries_count) {
+        prepare_next_children(reader, page->entries[i - 1].path);
     }
     if (reader->pager.next != NULL && reader->shown < reader->limit) {
         http_set_handler_memory(call->request, call->out.capacity);
@@ -351,8 +432,7 @@ static void handle_tree_page(struct historical_read *reader,
 
         reader->unreadable +=
             (page->entries[i].flags & CORRAL_ENTRY_NAME_ONLY) != 0;
-        if (match == NULL ||
-            strcasestr(strrchr(path, '/') + 1, match) != NULL) {
+        if (match == NULL || strcasestr(name_of(path), match) != NULL) {
             call_set_resume_callback(call, request_next_page, reader);
             (void)call_begin_reply(call, path);
             call_write_line(call);

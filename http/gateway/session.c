@@ -459,6 +459,7 @@ static void free_if_unused(struct api_session *session)
     }
     list_remove(&session->link);
     api_children_drop_cache(session);
+    mem_free(session->position);
     mem_free(session->certificate);
     buf_wipe(&session->user);
     if (session->key != NULL) {

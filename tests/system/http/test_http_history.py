@@ -107,6 +107,35 @@ def test_the_log_lists_changes_and_applies_filters() -> None:
         equal(log('/log?recursive&' + query, SUPER), wanted)
 
 
+def test_each_page_of_past_children_continues_the_previous_page() -> None:
+    """A page of the server's reply holds about 400 of these names."""
+    names = ['%s%04d' % ('n' * 450, i) for i in range(1800)]
+    create('/paged/other/z')
+    create('/paged/wide')
+    multi(*({'op': 'create', 'path': '/paged/wide/' + name} for name in names))
+    zxid = put('/paged', '')
+    later = create('/paged/wide/a')
+
+    def queries_for_page(first: int) -> int:
+        received = int(server.info()['Received'])
+        page = get('children/paged/wide?limit=300&at=%s&after=%s' % (
+            zxid, names[first - 1] if first else ''))
+        equal((page['children'], page['left']),
+              (names[first:first + 300], max(1500 - first, 0)))
+        return int(server.info()['Received']) - received
+
+    queries = [queries_for_page(first) for first in range(0, 1800, 300)]
+    assert sum(queries[-2:]) <= sum(queries[:2]) + 2, queries
+    for first in 900, 300, 1000, 1799:
+        queries_for_page(first)
+    # The saved position applies to neither another time nor another znode.
+    for path, at, after, wanted in (('wide', later, names[1798], names[1799:]),
+                                    ('other', zxid, 'y', ['z'])):
+        queries_for_page(0)
+        page = get('children/paged/%s?at=%s&after=%s' % (path, at, after))
+        equal((page['children'], page['left']), (wanted, 0))
+
+
 def test_point_in_time_reads_match_the_original_responses() -> None:
     """The znodes and their data exceed one page of a server's reply."""
     create('/past/job-', 'x')
