@@ -34,9 +34,11 @@ EXTRA_DIST += tests/bench/silent_server.py tests/bench/early_moves.py \
 	tests/bench/session_load.c
 EXTRA_DIST += tests/bench/README tests/bench/benchlib.py
 
-# The drivers of recipes.py. The tests run the one for libcorral.
+# The drivers of recipes.py and interfaces.py. The tests run the one for libcorral.
 check_PROGRAMS += tests/recipes-driver
-tests_recipes_driver_SOURCES = tests/bench/recipes_drivers/libcorral_driver.c
+tests_recipes_driver_SOURCES = tests/bench/recipes_drivers/libcorral_driver.c \
+	tests/bench/recipes_drivers/libcorral_driver.h \
+	tests/bench/recipes_drivers/libcorral_workloads.c
 tests_recipes_driver_CFLAGS = $(AM_CFLAGS)
 tests_recipes_driver_LDADD = libcorral.la -lpthread
 EXTRA_DIST += tests/bench/recipes.py tests/bench/recipes_against.py \
@@ -59,3 +61,5 @@ EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
 	tests/bench/sustained.py tests/bench/targets.py tests/bench/watchers.go \
 	tests/bench/watchers.py tests/bench/large_tree.py tests/bench/many_clients.py
 dist_check_SCRIPTS += tests/bench/test_report.py
+EXTRA_DIST += tests/bench/interfaces.py tests/bench/interface_rows.py \
+	tests/bench/test_interfaces.py

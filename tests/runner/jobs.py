@@ -300,6 +300,7 @@ class Table:
              'tests/bench/recipes.py --clients libcorral --rounds 1 '
              '--seconds 0.1 --lock 2,20 --queue 1500 --membership 5 '
              '--barrier 5 --workers 4 --length 100')
+        test('bench-interfaces', 'tests/bench/test_interfaces.py')
 
         # These jobs spend most of their time compiling.
         compiles: Dict[str, Any] = dict(background=True, all_cores=True,

@@ -2,56 +2,13 @@
  * describes the workloads and the commands on the standard input.
  *
  * Usage: recipes-driver HOST:PORT... */
-#include <corral/recipes.h>
-#include <pthread.h>
-#include <semaphore.h>
-#include <stdatomic.h>
+#include "libcorral_driver.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-enum {
-    SESSION_TIMEOUT_MS = 30000,
-    ITEM_SIZE = 100,
-    PRIORITY = 100,
-    PATH_SIZE = 128,
-    ITEMS_MAX = 1 << 24 /* limits the item numbers of the workers workload */
-};
-
-/* The state of one command, which all of its threads share. */
-struct run {
-    char recipe[16], path[PATH_SIZE];
-    int size, sessions_count, job_ms;
-    long first_item;
-    double warmup_s, measure_s;
-    struct corral **sessions;
-
-    /* Only one thread at a time calls count_operation(). */
-    long total, total_at_start;
-    long phase_min; /* the operations that warm-up and measurement each need */
-    double warm_at, started_at;
-    atomic_bool stopped;
-
-    pthread_mutex_t mutex;
-    atomic_long next_item;
-    struct corral_queue **queues; /* one handle for each worker */
-    bool *finished;               /* indexed by item number */
-    atomic_bool dismissed;
-
-    atomic_int holders;
-    atomic_long entering, leaving;
-    pthread_barrier_t all_inside;
-    sem_t seen_joined, seen_left, seen_all;
-};
-
-struct worker {
-    struct run *run;
-    struct corral *session;
-    int index;
-    pthread_t thread;
-};
 
 static void say(const char *line)
 {
@@ -59,7 +16,7 @@ static void say(const char *line)
     fflush(stdout);
 }
 
-static void must(int code, const char *operation)
+void must(int code, const char *operation)
 {
     if (code != CORRAL_OK) {
         printf("error %s: %s %s\n", operation, corral_code_text(code),
@@ -69,12 +26,12 @@ static void must(int code, const char *operation)
     }
 }
 
-static void must_have(bool success, const char *resource)
+void must_have(bool success, const char *resource)
 {
     must(success ? CORRAL_OK : CORRAL_SYSTEM_ERROR, resource);
 }
 
-static void verify(bool condition, const char *violation)
+void verify(bool condition, const char *violation)
 {
     if (!condition) {
         printf("violation %s\n", violation);
@@ -100,14 +57,14 @@ static void wait_for_line(void)
     }
 }
 
-static void wait_for_go(void)
+void wait_for_go(void)
 {
     say("ready");
     wait_for_line();
 }
 
 /* Counts a completed operation, and starts or stops the measurement. */
-static void count_operation(struct run *run)
+void count_operation(struct run *run)
 {
     double now = now_s();
 
@@ -130,7 +87,7 @@ static void count_operation(struct run *run)
     }
 }
 
-static struct worker *start_workers(struct run *run, void *(*work)(void *))
+struct worker *start_workers(struct run *run, void *(*work)(void *))
 {
     struct worker *workers = calloc((size_t)run->size, sizeof(*workers));
 
@@ -147,7 +104,7 @@ static struct worker *start_workers(struct run *run, void *(*work)(void *))
     return workers;
 }
 
-static void join_workers(const struct run *run, struct worker *workers)
+void join_workers(const struct run *run, struct worker *workers)
 {
     for (int i = 0; i < run->size; i++) {
         pthread_join(workers[i].thread, NULL);
@@ -346,8 +303,8 @@ static void observation_failed(void *arg, int code)
     must(code, "watch the group");
 }
 
-static struct corral_member *join(struct corral *session, const char *path,
-                                  const char *name)
+struct corral_member *join(struct corral *session, const char *path,
+                           const char *name)
 {
     struct corral_member *member;
 
@@ -456,7 +413,7 @@ static void run_command(struct run *run, char **hosts, int hosts_count)
     } else if (strcmp(run->recipe, "barrier") == 0) {
         run_barrier(run);
     } else {
-        must(CORRAL_BAD_ARGUMENTS, run->recipe);
+        run_other_workload(run);
     }
     for (int i = 0; i < run->sessions_count; i++) {
         corral_close(run->sessions[i]);
