@@ -16,7 +16,9 @@ enum { CHILDREN = 1000, CHILDREN_MAX = 10000 };
 
 /* Lets the next request for past children continue where the previous request
  * ended. The history cannot skip to a name, because the response must state how
- * many children are left. */
+ * many children are left. That number does not depend on ACLs, which the server
+ * checks for each query. The fixed sizes limit the memory of a session, so a
+ * position at a longer path is not saved. */
 struct listing_position {
     int64_t zxid, seen;
     char last[512];  /* the path of the last of the `seen` children */

@@ -125,7 +125,8 @@ def test_each_page_of_past_children_continues_the_previous_page() -> None:
         return int(server.info()['Received']) - received
 
     queries = [queries_for_page(first) for first in range(0, 1800, 300)]
-    assert sum(queries[-2:]) <= sum(queries[:2]) + 2, queries
+    # Compare the minimums, because the server also counts pings.
+    assert min(queries[-2:]) <= min(queries[1:3]), queries
     for first in 900, 300, 1000, 1799:
         queries_for_page(first)
     # The saved position applies to neither another time nor another znode.
@@ -134,6 +135,40 @@ def test_each_page_of_past_children_continues_the_previous_page() -> None:
         queries_for_page(0)
         page = get('children/paged/%s?at=%s&after=%s' % (path, at, after))
         equal((page['children'], page['left']), (wanted, 0))
+
+
+def test_a_continued_listing_applies_the_current_acls() -> None:
+    annas = json.dumps(
+        [{'scheme': 'digest', 'id': hashed(ANNA), 'perms': 'cdrwa'}])
+    for name in 'abcd':
+        zxid = create('/closing/' + name)
+
+    def page(after: str, status: int = 200, login: str = '') -> Any:
+        return get('children/closing?stat&limit=1&at=%s&after=%s' % (
+            zxid, after), status, login)
+
+    def summary(after: str, login: str = '') -> Tuple[str, bool, int]:
+        reply = page(after, login=login)
+        child, = reply['children']
+        return child['name'], child['stat'] is not None, reply['left']
+
+    equal(summary(''), ('a', True, 3))
+    call('PUT', 'acl/closing/b', annas)
+    equal(summary('a'), ('b', False, 2))
+    equal(summary('a', ANNA), ('b', True, 2))
+    equal(summary('b'), ('c', True, 1))
+    call('PUT', 'acl/closing', annas)
+    page('c', 403)
+    equal(summary('c', ANNA), ('d', True, 0))
+
+
+def test_past_children_of_the_root_can_be_listed_in_pages() -> None:
+    zxid = create('/rooted')
+    names = get('children/?limit=10000&at=' + zxid)['children']
+    for index, after in enumerate(['', *names[:-1]]):
+        page = get('children/?limit=1&at=%s&after=%s' % (zxid, quote(after)))
+        equal((page['children'], page['left']),
+              ([names[index]], len(names) - index - 1))
 
 
 def test_point_in_time_reads_match_the_original_responses() -> None:
