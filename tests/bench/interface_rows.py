@@ -5,6 +5,8 @@ import re
 from typing import Any, Callable, List, NamedTuple, Optional, Sequence, Tuple
 
 NAME = re.compile(rb'item_[0-9a-f]{8}')  # matches every znode of an input
+# Matches the beginning of every value of an input, also in Base64.
+VALUE = re.compile(rb'needle(?! [1-9])|bmVlZGxl|Im5lZWRs')
 
 
 class Input(NamedTuple):
@@ -57,13 +59,19 @@ def names(site: Any, output: bytes) -> bool:
     return len(set(NAME.findall(output))) == site.input.number
 
 
+def has_values(site: Any, output: bytes, count: int) -> bool:
+    """The size alone is not enough, because a stat is larger than a small
+    value."""
+    return (len(VALUE.findall(output)) >= count and
+            len(output) >= count * site.input.size)
+
+
 def values(site: Any, output: bytes) -> bool:
-    return len(output) >= site.calls * site.input.size
+    return has_values(site, output, site.calls)
 
 
 def contents(site: Any, output: bytes) -> bool:
-    return (names(site, output) and
-            len(output) >= site.input.number * site.input.size)
+    return names(site, output) and has_values(site, output, site.input.number)
 
 
 def total(site: Any, output: bytes) -> bool:
@@ -170,7 +178,7 @@ COMMANDS = [
     Row('corral backup verify {backup}', WIDE, says('znodes'), 'r', BACKUP),
     Row(BACKUP_EXPORT, WIDE, contents, 'r', BACKUP),
     Row('corral restore --yes --no-lock-wait -s {leader} {backup}', WIDE,
-        version(2), 'w', BACKUP),
+        version(2), 'w', (*BACKUP, 'delete')),
     Row('corral get {last}', [VALUES], values, 'R'),
     Row('corral set {last} -f -', [VALUES], version(2), 'W', FILLED, 'value'),
     Row('corral multi', [BATCH], version(2), 'w', FILLED, 'multi_lines'),
@@ -236,7 +244,7 @@ ROUTES = [
         'W', FILLED),
     Row('POST /v1/multi', [BATCH], version(2), 'w', FILLED, 'multi_writes',
         '`POST /v1/multi` with writes'),
-    Row('POST /v1/multi', [BATCH], values, 'r', (), 'multi_reads',
+    Row('POST /v1/multi', [BATCH], contents, 'r', (), 'multi_reads',
         '`POST /v1/multi` with reads'),
     Row('GET /v1/children{path}?after={after}', [WIDTH], names),
     Row('GET /v1/children{path}?stat&after={after}', [WIDTH], names),

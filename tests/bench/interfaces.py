@@ -6,8 +6,9 @@ the HTTP routes that carry data, each on a small and a large input.
     tests/bench/interfaces.py --only 'Counter,corral export,/v1/children'
 
 --only selects the rows whose name contains one of the texts. Each input gets
-three new servers, and every result is verified. Half of the values are text,
-and half are binary.
+three new servers. Half of an input's values are text, and half are binary.
+Each run checks its result. After a write, it counts the znodes and reads the
+last znode.
 
 All figures are per unit, for the small and then the large input. The client is
 the recipes driver, the command, or `corral web`. "Raw" is the CPU time that

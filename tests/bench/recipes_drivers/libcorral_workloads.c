@@ -8,7 +8,7 @@
 enum { LEASES = 3, NAME_SIZE = 16, SHARES_PER_MEMBER = 8 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static sem_t events; /* is posted by the callbacks */
+static sem_t events; /* The callbacks post this semaphore. */
 
 #define ALLOCATE(count, type) ((type *)allocate((size_t)(count), sizeof(type)))
 
