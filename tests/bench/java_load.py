@@ -2,6 +2,7 @@
 request in a separate packet. The client has one connection to each server."""
 
 import contextlib
+import functools
 import os
 import subprocess
 from typing import Callable, Iterator, Set
@@ -34,10 +35,16 @@ def client(znodes: int) -> Iterator[Callable[[Service, float], Sample]]:
     """Yields the load. All runs share one JVM, which therefore stays warm."""
     populated: Set[Service] = set()
 
+    @functools.cache
+    def jvm() -> 'subprocess.Popen[str]':
+        return stack.enter_context(subprocess.Popen(
+            [*command('ZooKeeperLoad'), str(znodes), str(OUTSTANDING)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+
     def write(service: Service, seconds: float) -> benchlib.Report:
-        print(seconds, service.ensemble.hosts, file=process.stdin, flush=True)
+        print(seconds, service.ensemble.hosts, file=jvm().stdin, flush=True)
         count, elapsed = map(float, processes.next_line(
-            process, 'the Java load', seconds + DRAIN_DEADLINE_S).split())
+            jvm(), 'the Java load', seconds + DRAIN_DEADLINE_S).split())
         return {'operations': count, 'per_second': count / elapsed}
 
     def load(service: Service, seconds: float) -> Sample:
@@ -47,8 +54,5 @@ def client(znodes: int) -> Iterator[Callable[[Service, float], Sample]]:
             service.wait_idle()
         return service.measure_call(lambda: write(service, seconds))
 
-    with subprocess.Popen(
-            [*command('ZooKeeperLoad'), str(znodes), str(OUTSTANDING)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True) as process:
+    with contextlib.ExitStack() as stack:
         yield load
