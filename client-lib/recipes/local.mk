@@ -16,6 +16,7 @@ recipes_sources = \
 	client-lib/recipes/lock/claim.c \
 	client-lib/recipes/lock/claim.h \
 	client-lib/recipes/lock/claim_api.c \
+	client-lib/recipes/lock/claim_inputs.c \
 	client-lib/recipes/lock/claim_limit.c \
 	client-lib/recipes/lock/claim_loss.c \
 	client-lib/recipes/lock/claim_path.c \

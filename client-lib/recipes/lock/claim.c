@@ -24,7 +24,6 @@
  * claim_loss.c what follows the loss of a lock. */
 #include "client-lib/recipes/lock/claim.h"
 
-#include "base/check.h"
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/lock_wait.h"
@@ -67,26 +66,22 @@ static void stop_contending(struct corral_claim *claim)
     recipe_unlock(&claim->recipe);
 }
 
-static bool is_acquiring(const struct corral_claim *claim)
+bool claim_is_acquiring(const struct corral_claim *claim)
 {
     return claim->state != CLAIM_IDLE && claim->state != CLAIM_HELD;
 }
 
-/* Returns true if an acquire call is pending that must not fail with LOST. */
-static bool waits_through_loss(const struct corral_claim *claim)
+bool claim_waits_through_loss(const struct corral_claim *claim)
 {
-    return is_acquiring(claim) && claim->request.wait_ms != 0 &&
+    return claim_is_acquiring(claim) && claim->request.wait_ms != 0 &&
            client_renews_session(claim->recipe.client);
 }
-
-static void start_joining(struct corral_claim *claim);
 
 /* Returns the lock to the IDLE state and removes all of its znodes, except for
  * those of a lost lock. A pending acquire call fails with code, or queues again
  * if it waits through a loss. cause describes why the lock was lost, as in
  * recipe_set_lost_error(). The caller must not use the claim afterward. */
-static void abandon_lock_with_cause(struct corral_claim *claim, int code,
-                                    int cause)
+static void abandon_with_cause(struct corral_claim *claim, int code, int cause)
 {
     struct claim_request request = claim->request;
     bool held = claim->state == CLAIM_HELD;
@@ -96,12 +91,12 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     if (claim->state == CLAIM_IDLE) {
         return;
     }
-    if (code == CORRAL_LOST && waits_through_loss(claim)) {
+    if (code == CORRAL_LOST && claim_waits_through_loss(claim)) {
         stop_contending(claim);
         claim_remove_node(claim, &claim->lease);
         claim_remove_node(claim, &claim->queue_node);
         claim->requeued = true;
-        start_joining(claim);
+        claim_start_joining(claim);
         return;
     }
     /* Save the corral_reason() message, because the requests below may
@@ -126,17 +121,17 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     }
 }
 
-static void abandon_lock(struct corral_claim *claim, int code)
+void claim_abandon(struct corral_claim *claim, int code)
 {
-    abandon_lock_with_cause(claim, code, code);
+    abandon_with_cause(claim, code, code);
 }
 
 static void on_session_checked(void *arg, const struct corral_result *result)
 {
     if (recipe_session_ended(result->code)) {
-        abandon_lock(arg, result->code);
+        claim_abandon(arg, result->code);
     } else {
-        abandon_lock_with_cause(arg, CORRAL_LOST, CORRAL_NO_NODE);
+        abandon_with_cause(arg, CORRAL_LOST, CORRAL_NO_NODE);
     }
 }
 
@@ -156,19 +151,19 @@ static void handle_node_error(struct corral_claim *claim, int code)
         recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_EXISTS,
                     claim->queue_path, on_session_checked, claim);
     } else {
-        abandon_lock_with_cause(
-            claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
+        abandon_with_cause(claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code,
+                           code);
     }
 }
 
 void claim_on_timeout(void *claim)
 {
-    abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+    claim_abandon(claim, CORRAL_OPERATION_TIMEOUT);
 }
 
 void claim_on_recovery_timeout(void *claim)
 {
-    abandon_lock(claim, CORRAL_LOST);
+    claim_abandon(claim, CORRAL_LOST);
 }
 
 /* ---- the contender's own znodes ------------------------------------------ */
@@ -213,7 +208,7 @@ static void complete_acquire(struct corral_claim *claim)
     if (corral_time_left_ms(claim->recipe.client) <= 0) {
         /* Give up the lock, because the replies arrived so late that the
          * session may already have expired. */
-        abandon_lock(claim, CORRAL_LOST);
+        claim_abandon(claim, CORRAL_LOST);
         return;
     }
     if (!claim_publish_held(claim)) {
@@ -292,7 +287,7 @@ static void on_lease_limit(void *arg, const struct corral_result *result)
     int code = claim_check_lease_limit(claim, result);
 
     if (code != CORRAL_OK) {
-        abandon_lock(claim, code);
+        claim_abandon(claim, code);
     }
 }
 
@@ -301,7 +296,7 @@ static void on_lease_created(void *arg, int code)
     struct corral_claim *claim = arg;
 
     if (code != CORRAL_OK) {
-        abandon_lock(claim, code);
+        claim_abandon(claim, code);
         return;
     }
     if (claim->size_missing) {
@@ -326,15 +321,15 @@ static void on_lease_list(void *arg, const struct corral_result *result)
     struct corral_claim *claim = arg;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        abandon_lock(claim, result->code);
+        claim_abandon(claim, result->code);
     } else if (claim_check_leases(result) != CORRAL_OK) {
-        abandon_lock(claim, CORRAL_BAD_ARGUMENTS);
+        claim_abandon(claim, CORRAL_BAD_ARGUMENTS);
     } else if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
         return;
     } else if (result->names_count < (size_t)claim->leases) {
         create_lease(claim);
     } else if (claim->request.wait_ms == 0) {
-        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+        claim_abandon(claim, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
@@ -380,7 +375,7 @@ static void on_limit_verified(void *claim, int code)
     if (code == CORRAL_OK) {
         count_leases(claim);
     } else {
-        abandon_lock(claim, code);
+        claim_abandon(claim, code);
     }
 }
 
@@ -392,7 +387,7 @@ static void on_lease_parent_created(void *arg,
     if (result->code == CORRAL_OK) {
         watch_free_leases(arg);
     } else if (result->code != CORRAL_NO_NODE) {
-        abandon_lock(arg, result->code);
+        claim_abandon(arg, result->code);
     }
 }
 
@@ -404,9 +399,9 @@ static void on_free_lease_check(void *arg, const struct corral_result *result)
         recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_EXISTS,
                      claim->lease_path, on_lease_parent_created, claim);
     } else if (result->code != CORRAL_OK) {
-        abandon_lock(claim, result->code);
+        claim_abandon(claim, result->code);
     } else if (result->names_count >= (size_t)claim->leases) {
-        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+        claim_abandon(claim, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
@@ -472,7 +467,7 @@ static void on_predecessor_read(void *arg, const struct corral_result *result)
         claim->handover_denied = true;
         find_predecessor(claim);
     } else if (result->code != CORRAL_OK) {
-        abandon_lock(claim, result->code);
+        claim_abandon(claim, result->code);
     }
 }
 
@@ -514,7 +509,7 @@ static void record_queue_length(struct corral_claim *claim, size_t length)
 static void on_path_probed(void *claim, const struct corral_result *result)
 {
     if (claim_check_probe(result) != CORRAL_OK) {
-        abandon_lock(claim, CORRAL_BAD_ARGUMENTS);
+        claim_abandon(claim, CORRAL_BAD_ARGUMENTS);
     } else {
         find_predecessor(claim);
     }
@@ -546,11 +541,11 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
         reason_set("cannot order the lock's contenders: ZooKeeper's sequence "
                    "numbers have overflowed (delete the lock's path while the "
                    "lock is free)");
-        abandon_lock(claim, CORRAL_DATA_INCONSISTENCY);
+        claim_abandon(claim, CORRAL_DATA_INCONSISTENCY);
     } else if (before == NULL) {
         handle_front_of_queue(claim);
     } else if (claim->request.wait_ms == 0 && claim->lease_path == NULL) {
-        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+        claim_abandon(claim, CORRAL_OPERATION_TIMEOUT);
     } else {
         watch_predecessor(claim, before);
         if (claim->request.wait_ms == 0 && claim->vacancy == NULL) {
@@ -589,7 +584,7 @@ static void on_queue_node_created(void *arg, int code)
     struct corral_claim *claim = arg;
 
     if (code != CORRAL_OK) {
-        abandon_lock(claim, code);
+        claim_abandon(claim, code);
         return;
     }
     watch_own_nodes(claim, claim->queue_node);
@@ -651,18 +646,18 @@ static void on_lock_wait_result(void *arg, const struct corral_result *result)
     if (lock_wait_handle_result(claim->recipe.client, result)) {
         reason_set(LOCK_WAIT_REASON);
         reason_set_cause(REASON_LOCK_WAIT);
-        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+        claim_abandon(claim, CORRAL_OPERATION_TIMEOUT);
     } else {
         join_wait_queue(claim);
     }
 }
 
-static void start_joining(struct corral_claim *claim)
+void claim_start_joining(struct corral_claim *claim)
 {
     claim->state = CLAIM_JOINING;
     if (corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
         claim->state = CLAIM_RECOVERING;
-        if (!waits_through_loss(claim)) {
+        if (!claim_waits_through_loss(claim)) {
             recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
         }
     } else if (claim->request.wait_ms == 0 &&
@@ -673,128 +668,3 @@ static void start_joining(struct corral_claim *claim)
         join_wait_queue(claim);
     }
 }
-
-/* ---- calls from the public API ------------------------------------------- */
-
-void claim_handle_acquire(void *arg)
-{
-    struct claim_request *request = arg;
-    struct corral_claim *claim = request->claim;
-    struct corral *client = claim->recipe.client;
-    int code = result_code_for_state(corral_state(client));
-
-    CHECK(claim->state == CLAIM_IDLE);
-    claim_remove_lost_node(claim);
-    claim->request = *request;
-    claim->requeued = claim->path_probed = false;
-    mem_free(request);
-    claim->state = CLAIM_JOINING;
-    if (claim->request.blocking && client_interrupted(client)) {
-        reason_set("");
-        code = CORRAL_INTERRUPTED;
-    }
-    if (code != CORRAL_OK) {
-        abandon_lock(claim, code);
-        return;
-    }
-    if (claim->request.wait_ms >= 0) {
-        recipe_timer_set(&claim->timer,
-                         recipe_timeout_ms(client, claim->request.wait_ms));
-    }
-    start_joining(claim);
-}
-
-/* Handles a release call on the client's thread. The call completes only after
- * the lock's znodes, whose deletion abandon_lock() starts, have been deleted,
- * or when the client's state is LOST. */
-void claim_handle_release(void *arg)
-{
-    struct claim_request *request = arg;
-    struct corral_claim *claim = request->claim;
-
-    (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
-    mem_free(request);
-    claim_remove_lost_node(claim);
-    abandon_lock(claim, CORRAL_REVOKED);
-    claim_fail_releases_if_lost(claim);
-}
-
-void claim_handle_session_loss(void *arg)
-{
-    struct claim_request *request = arg;
-    struct corral_claim *claim = request->claim;
-    bool ours =
-        claim->state == CLAIM_HELD && claim->request.ticket == request->ticket;
-
-    mem_free(request);
-    if (ours) {
-        abandon_lock(claim, CORRAL_LOST);
-    }
-}
-
-/* ---- lifecycle ----------------------------------------------------------- */
-
-static void on_session_state(void *recipe, enum corral_state state)
-{
-    struct corral_claim *claim = recipe;
-
-    if (state == CORRAL_STATE_LOST) {
-        if (!waits_through_loss(claim)) {
-            abandon_lock(claim, CORRAL_LOST);
-        }
-        claim_fail_releases_if_lost(claim);
-    } else if (result_code_for_state(state) != CORRAL_OK) {
-        claim_forget_loss(claim);
-        abandon_lock(claim, result_code_for_state(state));
-    } else if (claim->state == CLAIM_RECOVERING) {
-        recipe_timer_stop(&claim->recovery);
-        start_joining(claim);
-    }
-}
-
-static void on_session_expired(void *recipe)
-{
-    struct corral_claim *claim = recipe;
-
-    claim_handle_lock_gone(claim, CORRAL_SESSION_EXPIRED);
-    if (claim->state != CLAIM_RECOVERING) {
-        abandon_lock(claim, CORRAL_LOST);
-    }
-}
-
-static void on_interrupted(void *recipe)
-{
-    struct corral_claim *claim = recipe;
-
-    if (is_acquiring(claim) && claim->request.blocking) {
-        abandon_lock(claim, CORRAL_INTERRUPTED);
-    }
-}
-
-static void stop_lock_handle(void *recipe)
-{
-    struct corral_claim *claim = recipe;
-
-    abandon_lock(claim, CORRAL_CLOSING);
-    claim_forget_loss(claim);
-    settled_set_result(&claim->removed, CORRAL_CLOSING);
-    claim_cancel_writes(claim);
-}
-
-static void claim_free(void *recipe)
-{
-    struct corral_claim *claim = recipe;
-
-    CHECK(claim->state == CLAIM_IDLE);
-    corral_result_free(claim->contents);
-    mem_free(claim->path);
-    mem_free(claim->queue_path);
-    mem_free(claim->lease_path);
-    mem_free(claim);
-}
-
-const struct recipe_type claim_type = {.state = on_session_state,
-                                       .expired = on_session_expired,
-                                       .interrupted = on_interrupted,
-                                       .end = stop_lock_handle,
-                                       .free = claim_free};

@@ -158,6 +158,8 @@ struct corral_claim {
     struct settled removed;
 };
 
+/* ---- claim_inputs.c ------------------------------------------------------ */
+
 /* These functions process an acquire or release call on the client's thread.
  * They are scheduled with recipe_post_call_locked(). arg is a struct
  * claim_request, which they free. */
@@ -171,11 +173,28 @@ void claim_handle_session_loss(void *arg);
 
 extern const struct recipe_type claim_type;
 
+/* ---- claim.c ------------------------------------------------------------- */
+
+/* Returns true if an acquire call is pending. */
+bool claim_is_acquiring(const struct corral_claim *claim);
+
+/* Returns true if an acquire call is pending that must not fail with LOST. */
+bool claim_waits_through_loss(const struct corral_claim *claim);
+
+/* Joins the wait queue, or first waits for the client to recover from LOST. */
+void claim_start_joining(struct corral_claim *claim);
+
+/* Releases the lock, or fails the pending acquire call with code. The caller
+ * must not use the claim afterward. */
+void claim_abandon(struct corral_claim *claim, int code);
+
 /* Fails a pending acquire call when its wait_ms has elapsed. */
 void claim_on_timeout(void *claim);
 
 /* Fails an acquire call because the client's state has remained LOST. */
 void claim_on_recovery_timeout(void *claim);
+
+/* ---- claim_api.c --------------------------------------------------------- */
 
 /* Copies the paths of the znodes that exist for as long as the handle holds the
  * lock, and returns the number of paths. Returns 0 if the lock is not held. The
