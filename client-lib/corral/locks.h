@@ -16,6 +16,11 @@ extern "C" {
  * kind of claim determines how many may hold the lock at once. Releasing a lock
  * wakes only the next contender in the queue.
  *
+ * A contended lock passes to the next contender in a handover, which is one
+ * transaction that writes and deletes the holder's znode. If your program sets
+ * a one-shot data watch on that znode, the watch can report a data change
+ * instead of the deletion, so read the znode again after every event.
+ *
  * If a lock is lost, you must acknowledge the loss by releasing the lock,
  * destroying its handle or calling an acquire function. Until then, the library
  * keeps you from overwriting the work of the next holder:
@@ -71,14 +76,7 @@ struct corral_claim_options {
      *   is still held, and should be released when convenient. */
     corral_code_fn *changed;
     void *changed_arg;
-    /* If not 0, a contended lock passes to the next contender in one round trip
-     * instead of two. Both the holder and that contender must set this option.
-     * A wait queue of 32 or more contenders uses fast handovers even without
-     * the option.
-     *
-     * In a fast handover, the holder writes and deletes its znode in one
-     * transaction. Another program's one-shot data watch on that znode
-     * therefore reports a data change instead of the deletion. */
+    /* Has no effect, because a contended lock uses handovers by default. */
     int64_t fast_handover;
 };
 

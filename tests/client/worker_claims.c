@@ -341,7 +341,6 @@ static void claim_step(struct worker *w)
                                            .changed_arg = &hold};
     int code;
 
-    options.fast_handover = hold.number % 4 != 0;
     if (has_bug(w, "write-as-read") && hold.kind == CORRAL_WRITE_LOCK) {
         options.kind = CORRAL_READ_LOCK;
     }

@@ -89,7 +89,6 @@ struct corral_claim {
     enum corral_claim_kind kind;
     enum corral_layout layout;
     int leases;
-    bool fast_handover;
     char *path;       /* the path that the application specified */
     char *queue_path; /* the parent path of the znodes in the wait queue */
     char *lease_path; /* the parent path of a semaphore's leases, otherwise NULL

@@ -94,7 +94,6 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->kind = options.kind;
     c->layout = options.layout;
     c->leases = options.leases;
-    c->fast_handover = options.fast_handover != 0;
     set_znode_paths(c, path);
     /* Block cancellation, because building the default data reads a file. */
     thread_cancel_disable();

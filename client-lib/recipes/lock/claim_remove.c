@@ -23,8 +23,7 @@ static bool is_curator_election(const struct corral_claim *claim)
 bool claim_uses_handovers(const struct corral_claim *claim)
 {
     return claim->long_queue ||
-           (claim->fast_handover && claim->contended &&
-            !is_curator_election(claim) &&
+           (claim->contended && !is_curator_election(claim) &&
             !recipe_context(claim->recipe.client)->events_lack_zxids);
 }
 

@@ -1,13 +1,12 @@
-/* Supports lock handoffs whose cost does not depend on the length of the wait
+/* Supports lock handovers whose cost does not depend on the length of the wait
  * queue. Everything here must be used on the client's thread.
  *
  * In the standard recipe, a contender lists the queue twice: to find its
  * predecessor, and to verify that it is first after the predecessor has left.
- * In a long queue, shared names replace the first listing, and a handover
- * replaces the second listing. A short queue uses handovers only with the
- * fast_handover option, because other programs can notice them. A contender
- * lists the queue whenever its predecessor does not follow these conventions,
- * so kazoo, Curator and older releases of libcorral can use the same path.
+ * Shared names replace the first listing in a long queue, and a handover
+ * replaces the second listing in any contended queue. A contender lists the
+ * queue whenever its predecessor does not follow these conventions, so kazoo,
+ * Curator and other versions of libcorral can use the same path.
  *
  * Shared names. Exclusive contenders all use the same ID in their names, so a
  * contender can derive the name of its predecessor from its sequence number.
@@ -31,7 +30,8 @@
  * libraries then list the queue, but Curator's LeaderLatch would wait forever.
  * In an election with Curator's layout, the multi therefore also checks that
  * the successor has a shared name. Otherwise, the leader deletes its znode
- * without a handover. */
+ * without a handover. A short queue has no shared names, so such an election
+ * uses no handovers there. */
 #ifndef CORRAL_RECIPES_LONG_QUEUE_H
 #define CORRAL_RECIPES_LONG_QUEUE_H
 

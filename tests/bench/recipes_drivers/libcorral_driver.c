@@ -176,11 +176,9 @@ static void *contend(void *arg)
 {
     const struct worker *worker = arg;
     struct run *run = worker->run;
-    const struct corral_claim_options options = {
-        .fast_handover = getenv("FAST_HANDOVER") != NULL};
     struct corral_claim *lock;
 
-    must(corral_claim_create(worker->session, run->path, &options, &lock),
+    must(corral_claim_create(worker->session, run->path, NULL, &lock),
          "create a lock");
     while (!run->stopped) {
         must(corral_claim_acquire_wait(lock, CORRAL_WAIT_FOREVER), "acquire");

@@ -87,17 +87,17 @@ def test_a_release_wakes_only_the_next(s):
         for name in names[1:]:
             a.acquire(name)
         s.wait_children(path, count)
-        # All have looked whom to wait for; each watches its own znodes, of
-        # which the reader has one.
-        wait_for(lambda: figure('watch_count') == 2 * count - 1,
+        # Each contender watches its znodes, of which the reader has only one.
+        # Each waiter adds a child watch to recognize a handover.
+        wait_for(lambda: figure('watch_count') == 2 * count - 1 + count - 1,
                  'all to watch')
         before = packets()
         for number in range(10):
             a.give(names[number])
             equal(a.wait('acquired ' + names[number + 1]), 'CORRAL_OK', 'next')
-        # A delete, a look at the line, each ten times; and some pings.
+        # Each release is one request. Pings and listings can add a few.
         asked = packets() - before
-        assert 20 <= asked <= 60, asked  # a herd would make hundreds
+        assert 10 <= asked <= 60, asked  # a herd would make hundreds
 
 
 @each_server

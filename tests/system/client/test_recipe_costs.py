@@ -20,7 +20,7 @@ FEW, MANY = 10, 500
 SESSIONS = 4
 LONG_QUEUE_MIN = 32
 LOCK, READ_LOCK, WRITE_LOCK, SEMAPHORE, LEADER = range(5)
-KAZOO_ONLY = 2
+KAZOO, CURATOR, KAZOO_ONLY = range(3)
 EXISTS, PING, GET_CHILDREN2 = 3, 11, 12
 JOINED, LEFT, MEMBERS_KNOWN = 0, 1, 3
 
@@ -162,7 +162,8 @@ def test_lock_handoff_cost_is_constant() -> None:
 
 def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
     """The release is one round trip, and a listing would be a second. Only the
-    first holder, which saw no other contender, omits the handover."""
+    first holder, which saw no other contender, omits the handover. The
+    fast_handover field makes no difference."""
     def drain() -> None:
         for _ in range(FEW - 1):
             check('claim_release_wait', run.completed())
@@ -172,34 +173,37 @@ def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
         with new_run() as run:
             for number in range(FEW):
                 run.start('claim_acquire', run.client(number).claim(
-                    run.path, kind, layout=layout, fast_handover=True))
+                    run.path, kind, layout=layout,
+                    fast_handover=number % 3 == 0))
                 run.settle()
             cost = run.measure(FEW - 1, drain)
         assert 1 + cost.listings <= 1.2, (kind, layout, cost)
 
 
-def test_by_default_a_watcher_sees_a_release_as_a_deletion() -> None:
-    """A program that waits only for the deletion would hang if the write of a
-    handover consumed its one-shot watch."""
+def test_a_release_without_a_handover_is_seen_as_a_deletion() -> None:
+    """The write of a handover consumes one-shot watches. The holder must omit
+    it if the lock was free, or if the successor could be a LeaderLatch."""
     events: 'queue.SimpleQueue[Any]' = queue.SimpleQueue()
-    for kind, layout in (LOCK, 0), (LOCK, 1), (LEADER, 0), (WRITE_LOCK, 0):
+    for kind, layout, count in ((LOCK, KAZOO, 1), (LOCK, CURATOR, 1),
+                                (LEADER, KAZOO, 1), (WRITE_LOCK, KAZOO, 1),
+                                (LEADER, CURATOR, 3)):
         with new_run() as run, Kazoo(run.server.hosts) as watcher:
-            for number in range(3):
+            for number in range(count):
                 run.start('claim_acquire', run.client(number).claim(
                     run.path, kind, layout=layout))
                 run.settle()
             names = watcher.get_children(run.path)
-            assert len(names) >= 3, names
+            assert len(names) >= count, names
             for name in names:
                 assert watcher.exists(run.path + '/' + name, events.put)
-            for _ in range(3):
+            for _ in range(count):
                 check('claim_release_wait', run.completed())
             equal({events.get(timeout=60).type for _ in names}, {'DELETED'})
 
 
 def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
     """Contenders with a pair of znodes alternate with contenders that have one
-    znode, as in release 0.4.0. The latter list the queue only to join it."""
+    znode. The latter list the queue only to join it."""
     def scenario(run: Run, count: int) -> Cost:
         def hand_over() -> None:
             for _ in range(FEW - 2):
