@@ -102,6 +102,18 @@ bool client_watches_children(const struct corral *client, const char *path,
     return found;
 }
 
+void client_forget_watch(struct corral *client, const char *path, int kind,
+                         const struct corral_watch *watch)
+{
+    struct full_path whole;
+
+    if (full_path_init(&whole, client, path, false) == CORRAL_OK) {
+        watches_remove(client->conn.session.watches, whole.path, kind, watch,
+                       corral_state(client), path);
+        full_path_deinit(&whole);
+    }
+}
+
 /* Handles the bookkeeping for an auth or watch request. Converts a watch
  * removal to checkWatches if the server-side watch must be kept. Returns false
  * if the request must not be queued for sending. */

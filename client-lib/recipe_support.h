@@ -28,6 +28,12 @@ int64_t client_last_reply_ms(const struct corral *client);
 bool client_watches_children(const struct corral *client, const char *path,
                              corral_event_fn *ignored);
 
+/* Removes a watch without a request, so the server keeps its side of the watch
+ * until the next event. kind is an enum corral_watch_kind. Must be called on
+ * the client's thread. */
+void client_forget_watch(struct corral *client, const char *path, int kind,
+                         const struct corral_watch *watch);
+
 /* Sends a read that succeeds only on Corral. */
 int client_probe_for_corral(struct corral *client, corral_done_fn *done,
                             void *arg);

@@ -361,6 +361,11 @@ bool recipe_watch_has_result(const struct recipe_watch *watch);
  * callbacks run afterward. May be called from the watch's own callback. */
 void recipe_unwatch(struct recipe_watch **slot);
 
+/* Like recipe_unwatch(), for a caller that is about to delete the znode or to
+ * trigger the watch in another way. The server then drops the watch by itself,
+ * which saves a request. */
+void recipe_unwatch_before_change(struct recipe_watch **slot);
+
 /* Returns false if a recursive watch on path could disable a watch of the
  * application. Before ZooKeeper 3.9, a session has only one watch for each
  * path, so a recursive watch suppresses the CHILDREN events of earlier watches.

@@ -27,6 +27,8 @@ struct recipe_watch {
     bool watched; /* a client watch is set or being set */
     bool fired;   /* the watch has fired */
     bool skips_renewal;
+    bool found;          /* the read has found the znode */
+    bool expects_change; /* see recipe_unwatch_before_change() */
     /* The event that fired the watch. Valid only if fired is true. */
     enum corral_event_type event_type;
     int64_t event_zxid;
@@ -205,6 +207,10 @@ static void remove_watch(struct recipe_watch *watch)
     int kind =
         watches_children(watch) ? CORRAL_WATCHES_CHILD : CORRAL_WATCHES_DATA;
 
+    if (watch->expects_change && watch->found) {
+        client_forget_watch(watch->client, watch->path, kind, &set);
+        return;
+    }
     /* Ignore errors, because closing the client also releases the watch. */
     (void)corral_remove_watches(watch->client, watch->path,
                                 kind | CORRAL_WATCHES_LOCAL, &set, NULL, NULL);
@@ -217,6 +223,7 @@ static void on_read_reply(void *arg, const struct corral_result *result)
         result->code == CORRAL_OK ||
         (result->code == CORRAL_NO_NODE && watch->kind == RECIPE_EXISTS);
 
+    watch->found = result->code == CORRAL_OK;
     if (watch->slot != NULL) {
         watch->answered = is_set;
         if (is_set && watch->watched && !watch->skips_audit) {
@@ -384,6 +391,14 @@ void recipe_unwatch(struct recipe_watch **slot)
             remove_watch(watch);
         }
         watch_unref(watch);
+    }
+}
+
+void recipe_unwatch_before_change(struct recipe_watch **slot)
+{
+    if (*slot != NULL) {
+        (*slot)->expects_change = true;
+        recipe_unwatch(slot);
     }
 }
 

@@ -39,7 +39,7 @@ enum { RECOVERY_WAIT_MS = 1000 };
 static void unwatch_own_nodes(struct corral_claim *claim)
 {
     for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
-        recipe_unwatch(&claim->own[i].watch);
+        recipe_unwatch_before_change(&claim->own[i].watch);
         recipe_unwatch(&claim->own[i].revoke);
         claim->own[i] = (struct claim_znode){.claim = claim};
     }
@@ -309,7 +309,7 @@ static void on_lease_created(void *arg, int code)
 static void create_lease(struct corral_claim *claim)
 {
     claim->state = CLAIM_LEASING;
-    recipe_unwatch(&claim->queue_watch);
+    recipe_unwatch_before_change(&claim->queue_watch);
     claim->lease = claim_create_lease_node(claim, on_lease_created);
 }
 
