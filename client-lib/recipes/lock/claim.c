@@ -556,7 +556,6 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 
 static void read_wait_queue(struct corral_claim *claim)
 {
-    claim->state = CLAIM_LOOKING;
     recipe_unwatch(&claim->handover);
     recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_CHILDREN,
                 claim->queue_path, on_wait_queue_listed, claim);
@@ -569,12 +568,12 @@ static void find_predecessor(struct corral_claim *claim)
 {
     char *name;
 
+    claim->state = CLAIM_LOOKING;
     if (claim->guesses == 0) {
         read_wait_queue(claim);
         return;
     }
     name = claim_guess_predecessor(claim, --claim->guesses > 0);
-    claim->state = CLAIM_LOOKING;
     watch_predecessor(claim, name);
     mem_free(name);
 }
@@ -593,7 +592,49 @@ static void on_queue_node_created(void *arg, int code)
         !lock_queue_may_have_overflowed(claim_first_name(claim))) {
         claim->guesses = claim_is_paired(claim) ? 2 : 1;
     }
-    find_predecessor(claim);
+    if (claim->queue_watch == NULL) {
+        find_predecessor(claim);
+    } else {
+        claim->state = CLAIM_LOOKING; /* on_first_listing() continues. */
+    }
+}
+
+static bool lists_contender(const struct corral_claim *claim,
+                            const struct corral_result *listing)
+{
+    bool found;
+
+    (void)lock_queue_predecessor(listing->names, listing->names_count,
+                                 claim_first_name(claim), &found);
+    return found;
+}
+
+/* Discards the listing unless it contains the contender, because the server may
+ * have executed the listing before a repeated create request. */
+static void on_first_listing(void *arg, const struct corral_result *result)
+{
+    struct corral_claim *claim = arg;
+
+    if (claim->state == CLAIM_JOINING) {
+        recipe_unwatch(&claim->queue_watch);
+    } else if (lists_contender(claim, result)) {
+        on_wait_queue_listed(claim, result);
+    } else {
+        find_predecessor(claim);
+    }
+}
+
+/* Creates the contender's znode. In a short queue, also requests the listing
+ * without waiting for the reply, which saves a round trip. */
+static void create_queue_node(struct corral_claim *claim)
+{
+    claim->queue_node = claim_create_queue_node(claim, on_queue_node_created);
+    if (claim->long_queue) {
+        recipe_unwatch(&claim->queue_watch);
+    } else {
+        recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_CHILDREN,
+                    claim->queue_path, on_first_listing, claim);
+    }
 }
 
 /* Treats an error like a short queue, because the create request either repairs
@@ -606,7 +647,7 @@ static void on_queue_stat(void *arg, const struct corral_result *result)
     claim->queue_stat =
         result->code == CORRAL_OK ? *result->stat : (struct corral_stat){0};
     record_queue_length(claim, (size_t)claim->queue_stat.children_count);
-    claim->queue_node = claim_create_queue_node(claim, on_queue_node_created);
+    create_queue_node(claim);
 }
 
 /* Joins the wait queue, with a shared name if the queue is long. A reader and a
@@ -627,8 +668,7 @@ static void join_wait_queue(struct corral_claim *claim)
         recipe_read(&claim->queue_watch, client, RECIPE_EXISTS,
                     claim->queue_path, on_queue_stat, claim);
     } else {
-        claim->queue_node =
-            claim_create_queue_node(claim, on_queue_node_created);
+        create_queue_node(claim);
     }
 }
 
