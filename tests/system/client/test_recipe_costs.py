@@ -4,6 +4,7 @@
 
 import contextlib
 import ctypes
+import math
 import queue
 import socket
 import struct
@@ -29,6 +30,7 @@ class Cost(NamedTuple):
     requests: float
     reply_bytes: float
     listings: float  # replies that contain at least one name
+    round_trips: float  # requests that were sent while no reply was pending
 
 
 class Meter(Proxy):
@@ -39,13 +41,17 @@ class Meter(Proxy):
         self.buffers: Dict[socket.socket, bytes] = {}
         self.connected: Set[socket.socket] = set()
         self.opcodes: Dict[Any, int] = {}
-        self.requests = self.reply_bytes = self.listings = 0
+        self.reset()
         super().__init__(server.address)
+
+    def reset(self) -> None:
+        self.requests = self.reply_bytes = self.listings = self.round_trips = 0
 
     def count(self, frame: bytes, pair: Any, way: str) -> None:
         xid, opcode = struct.unpack_from('>ii', frame)
         if way == 'up':
             if opcode != PING and (opcode != EXISTS or frame[-1]):
+                self.round_trips += not self.opcodes
                 self.opcodes[pair, xid] = opcode
                 self.requests += 1
         elif xid == -1 or (pair, xid) in self.opcodes:
@@ -100,12 +106,13 @@ class Run:
     def measure(self, operations: int, work: Callable[[], None]) -> Cost:
         meter = self.meter
         self.settle()
-        meter.requests = meter.reply_bytes = meter.listings = 0
+        meter.reset()
         work()
         self.settle()
         return Cost(meter.requests / operations,
                     meter.reply_bytes / operations,
-                    meter.listings / operations)
+                    meter.listings / operations,
+                    meter.round_trips / operations)
 
 
 @contextlib.contextmanager
@@ -124,12 +131,14 @@ def compare(what: str, scenario: Callable[[Run, int], Cost]) -> List[Cost]:
         with new_run() as run:
             costs.append(scenario(run, count))
         print('        %s, %d participants: %.1f requests, %.0f reply bytes, '
-              '%.2f listings' % (what, count, *costs[-1]))
+              '%.2f listings' % (what, count, *costs[-1][:3]))
     return costs
 
 
-def check_constant(what: str, scenario: Callable[[Run, int], Cost]) -> None:
+def check_constant(what: str, scenario: Callable[[Run, int], Cost],
+                   max_requests: float = math.inf) -> None:
     few, many = compare(what, scenario)
+    assert few.requests <= max_requests, few
     assert many.requests <= few.requests + 1, (few, many)
     assert many.reply_bytes <= 1.25 * few.reply_bytes, (few, many)
 
@@ -157,7 +166,36 @@ def handoffs(kinds: List[int], leases: int = 0, layout: int = 0,
 
 
 def test_lock_handoff_cost_is_constant() -> None:
-    check_constant('lock handoff', handoffs([LOCK]))
+    check_constant('lock handoff', handoffs([LOCK]), max_requests=7)
+
+
+def test_an_uncontended_acquisition_needs_few_requests_and_leaves_no_watch(
+) -> None:
+    def cycle() -> None:
+        check('claim_acquire_wait', claim, -1)
+        check('claim_release_wait', claim)
+
+    for kind, layout, requests, parents in (
+            (LOCK, KAZOO, 5, ['']), (LOCK, CURATOR, 4, ['']),
+            (LEADER, KAZOO, 4, ['']), (READ_LOCK, KAZOO, 4, ['']),
+            (SEMAPHORE, KAZOO, 9, ['', '-__lock__']),
+            (SEMAPHORE, CURATOR, 8, ['/locks', '/leases'])):
+        with new_run() as run:
+            for parent in parents:
+                run.server.zk.ensure_path(run.path + parent)
+            claim = run.client(0).claim(run.path, kind, 1, layout)
+            cycle()
+            equal(run.measure(1, cycle).requests, requests, (kind, layout))
+            wait_for(lambda: run.server.server.metrics()['zk_watch_count'] ==
+                     '0', 'the server to drop the watches')
+
+
+def test_joining_a_short_queue_needs_two_round_trips() -> None:
+    with new_run() as run:
+        holder, waiter = (run.client(n).claim(run.path) for n in range(2))
+        check('claim_acquire_wait', holder, -1)
+        cost = run.measure(1, lambda: run.start('claim_acquire', waiter))
+    assert cost.round_trips <= 2 and cost.listings == 1, cost
 
 
 def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
@@ -228,7 +266,7 @@ def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
 
 
 def test_election_handoff_cost_is_constant() -> None:
-    check_constant('election', handoffs([LEADER]))
+    check_constant('election', handoffs([LEADER]), max_requests=6)
 
 
 def test_curator_election_cost_is_constant_after_the_first_term() -> None:
