@@ -599,28 +599,17 @@ static void on_queue_node_created(void *arg, int code)
     }
 }
 
-static bool lists_contender(const struct corral_claim *claim,
-                            const struct corral_result *listing)
-{
-    bool found;
-
-    (void)lock_queue_predecessor(listing->names, listing->names_count,
-                                 claim_first_name(claim), &found);
-    return found;
-}
-
-/* Discards the listing unless it contains the contender, because the server may
- * have executed the listing before a repeated create request. */
+/* Replies arrive in order, so a listing that arrives before the contender's
+ * znode is known may predate the znode, and is discarded. This happens if the
+ * create request must be repeated. */
 static void on_first_listing(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
     if (claim->state == CLAIM_JOINING) {
         recipe_unwatch(&claim->queue_watch);
-    } else if (lists_contender(claim, result)) {
-        on_wait_queue_listed(claim, result);
     } else {
-        find_predecessor(claim);
+        on_wait_queue_listed(claim, result);
     }
 }
 
