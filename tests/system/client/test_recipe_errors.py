@@ -25,7 +25,7 @@ from harness.recipe_world import World, new_world
 
 DEADLINE_S = 30
 CLOSED = 'digest:other:secret:cdrwa'
-SEMAPHORE, LEADER = 3, 4
+LOCK, WRITE_LOCK, SEMAPHORE, LEADER = 0, 2, 3, 4
 CREATE, DELETE, EPHEMERAL = 0, 1, 1
 
 
@@ -276,6 +276,39 @@ def test_recipes_report_a_full_disk() -> None:
         world.fill_disk()
         Runs(world, writers()).expect(QUOTA, 'disk of .* is full')
         check('barrier_raise_wait', world.admin.handle, '/t/up')
+
+
+def test_a_contended_lock_is_released_if_writes_are_rejected() -> None:
+    """A release must not depend on the write of a handover."""
+    def deny_writes(world: World) -> None:
+        world.root('subtree-acl', 'set', '/t', 'world:anyone:cdr')
+
+    def fill_memory(world: World) -> None:
+        client = world.client().handle
+        for number in range(20):
+            call('create_wait', client, '/fill-%d' % number, bytes(100000),
+                 100000, None, None)
+        world.server.wait_log('event=memory_low')
+
+    results: 'queue.SimpleQueue[Any]' = queue.SimpleQueue()
+    done = libcorral.CodeFn(lambda arg, code: results.put((arg, code)))
+    for reject in deny_writes, World.fill_quota, World.fill_disk, fill_memory:
+        with new_world('treeMemoryMax=1M\n') as world:
+            client = world.client()
+            # The second and third holders attempt handovers, one with a pair
+            # of znodes and one with a single znode.
+            for count, kind in enumerate((LOCK, LOCK, WRITE_LOCK, LOCK), 1):
+                claim = client.claim('/t/lock', kind)
+                check('claim_acquire', claim, -1, done, claim)
+                wait_for(lambda: world.count('/t/lock') == count, 'a znode')
+            reject(world)
+            for count in 3, 2, 1, 0:
+                holder, code = results.get(timeout=DEADLINE_S)
+                equal((code, results.empty()), (OK, True), reject.__name__)
+                check('claim_release_wait', libcorral.Handle(holder))
+                equal(world.count('/t/lock'), count, reject.__name__)
+            wait_for(lambda: world.server.metrics()['zk_watch_count'] == '0',
+                     'the server to drop the watches')
 
 
 def test_waiting_recipes_report_session_expiry() -> None:
