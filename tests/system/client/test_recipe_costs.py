@@ -4,6 +4,7 @@
 
 import contextlib
 import ctypes
+import math
 import queue
 import socket
 import struct
@@ -20,7 +21,7 @@ FEW, MANY = 10, 500
 SESSIONS = 4
 LONG_QUEUE_MIN = 32
 LOCK, READ_LOCK, WRITE_LOCK, SEMAPHORE, LEADER = range(5)
-KAZOO_ONLY = 2
+KAZOO, CURATOR, KAZOO_ONLY = range(3)
 EXISTS, PING, GET_CHILDREN2 = 3, 11, 12
 JOINED, LEFT, MEMBERS_KNOWN = 0, 1, 3
 
@@ -29,6 +30,7 @@ class Cost(NamedTuple):
     requests: float
     reply_bytes: float
     listings: float  # replies that contain at least one name
+    round_trips: float  # requests that were sent while no reply was pending
 
 
 class Meter(Proxy):
@@ -39,13 +41,17 @@ class Meter(Proxy):
         self.buffers: Dict[socket.socket, bytes] = {}
         self.connected: Set[socket.socket] = set()
         self.opcodes: Dict[Any, int] = {}
-        self.requests = self.reply_bytes = self.listings = 0
+        self.reset()
         super().__init__(server.address)
+
+    def reset(self) -> None:
+        self.requests = self.reply_bytes = self.listings = self.round_trips = 0
 
     def count(self, frame: bytes, pair: Any, way: str) -> None:
         xid, opcode = struct.unpack_from('>ii', frame)
         if way == 'up':
             if opcode != PING and (opcode != EXISTS or frame[-1]):
+                self.round_trips += not self.opcodes
                 self.opcodes[pair, xid] = opcode
                 self.requests += 1
         elif xid == -1 or (pair, xid) in self.opcodes:
@@ -100,12 +106,13 @@ class Run:
     def measure(self, operations: int, work: Callable[[], None]) -> Cost:
         meter = self.meter
         self.settle()
-        meter.requests = meter.reply_bytes = meter.listings = 0
+        meter.reset()
         work()
         self.settle()
         return Cost(meter.requests / operations,
                     meter.reply_bytes / operations,
-                    meter.listings / operations)
+                    meter.listings / operations,
+                    meter.round_trips / operations)
 
 
 @contextlib.contextmanager
@@ -124,12 +131,14 @@ def compare(what: str, scenario: Callable[[Run, int], Cost]) -> List[Cost]:
         with new_run() as run:
             costs.append(scenario(run, count))
         print('        %s, %d participants: %.1f requests, %.0f reply bytes, '
-              '%.2f listings' % (what, count, *costs[-1]))
+              '%.2f listings' % (what, count, *costs[-1][:3]))
     return costs
 
 
-def check_constant(what: str, scenario: Callable[[Run, int], Cost]) -> None:
+def check_constant(what: str, scenario: Callable[[Run, int], Cost],
+                   max_requests: float = math.inf) -> None:
     few, many = compare(what, scenario)
+    assert few.requests <= max_requests, few
     assert many.requests <= few.requests + 1, (few, many)
     assert many.reply_bytes <= 1.25 * few.reply_bytes, (few, many)
 
@@ -157,12 +166,42 @@ def handoffs(kinds: List[int], leases: int = 0, layout: int = 0,
 
 
 def test_lock_handoff_cost_is_constant() -> None:
-    check_constant('lock handoff', handoffs([LOCK]))
+    check_constant('lock handoff', handoffs([LOCK]), max_requests=7)
+
+
+def test_an_uncontended_acquisition_needs_few_requests_and_leaves_no_watch(
+) -> None:
+    def cycle() -> None:
+        check('claim_acquire_wait', claim, -1)
+        check('claim_release_wait', claim)
+
+    for kind, layout, requests, parents in (
+            (LOCK, KAZOO, 5, ['']), (LOCK, CURATOR, 4, ['']),
+            (LEADER, KAZOO, 4, ['']), (READ_LOCK, KAZOO, 4, ['']),
+            (SEMAPHORE, KAZOO, 9, ['', '-__lock__']),
+            (SEMAPHORE, CURATOR, 8, ['/locks', '/leases'])):
+        with new_run() as run:
+            for parent in parents:
+                run.server.zk.ensure_path(run.path + parent)
+            claim = run.client(0).claim(run.path, kind, 1, layout)
+            cycle()
+            equal(run.measure(1, cycle).requests, requests, (kind, layout))
+            wait_for(lambda: run.server.server.metrics()['zk_watch_count'] ==
+                     '0', 'the server to drop the watches')
+
+
+def test_joining_a_short_queue_needs_two_round_trips() -> None:
+    with new_run() as run:
+        holder, waiter = (run.client(n).claim(run.path) for n in range(2))
+        check('claim_acquire_wait', holder, -1)
+        cost = run.measure(1, lambda: run.start('claim_acquire', waiter))
+    assert cost.round_trips <= 2 and cost.listings == 1, cost
 
 
 def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
     """The release is one round trip, and a listing would be a second. Only the
-    first holder, which saw no other contender, omits the handover."""
+    first holder, which saw no other contender, omits the handover. The
+    fast_handover field makes no difference."""
     def drain() -> None:
         for _ in range(FEW - 1):
             check('claim_release_wait', run.completed())
@@ -172,34 +211,37 @@ def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
         with new_run() as run:
             for number in range(FEW):
                 run.start('claim_acquire', run.client(number).claim(
-                    run.path, kind, layout=layout, fast_handover=True))
+                    run.path, kind, layout=layout,
+                    fast_handover=number % 3 == 0))
                 run.settle()
             cost = run.measure(FEW - 1, drain)
         assert 1 + cost.listings <= 1.2, (kind, layout, cost)
 
 
-def test_by_default_a_watcher_sees_a_release_as_a_deletion() -> None:
-    """A program that waits only for the deletion would hang if the write of a
-    handover consumed its one-shot watch."""
+def test_a_release_without_a_handover_is_seen_as_a_deletion() -> None:
+    """The write of a handover consumes one-shot watches. The holder must omit
+    it if the lock was free, or if the successor could be a LeaderLatch."""
     events: 'queue.SimpleQueue[Any]' = queue.SimpleQueue()
-    for kind, layout in (LOCK, 0), (LOCK, 1), (LEADER, 0), (WRITE_LOCK, 0):
+    for kind, layout, count in ((LOCK, KAZOO, 1), (LOCK, CURATOR, 1),
+                                (LEADER, KAZOO, 1), (WRITE_LOCK, KAZOO, 1),
+                                (LEADER, CURATOR, 3)):
         with new_run() as run, Kazoo(run.server.hosts) as watcher:
-            for number in range(3):
+            for number in range(count):
                 run.start('claim_acquire', run.client(number).claim(
                     run.path, kind, layout=layout))
                 run.settle()
             names = watcher.get_children(run.path)
-            assert len(names) >= 3, names
+            assert len(names) >= count, names
             for name in names:
                 assert watcher.exists(run.path + '/' + name, events.put)
-            for _ in range(3):
+            for _ in range(count):
                 check('claim_release_wait', run.completed())
             equal({events.get(timeout=60).type for _ in names}, {'DELETED'})
 
 
 def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
     """Contenders with a pair of znodes alternate with contenders that have one
-    znode, as in release 0.4.0. The latter list the queue only to join it."""
+    znode. The latter list the queue only to join it."""
     def scenario(run: Run, count: int) -> Cost:
         def hand_over() -> None:
             for _ in range(FEW - 2):
@@ -224,7 +266,7 @@ def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
 
 
 def test_election_handoff_cost_is_constant() -> None:
-    check_constant('election', handoffs([LEADER]))
+    check_constant('election', handoffs([LEADER]), max_requests=6)
 
 
 def test_curator_election_cost_is_constant_after_the_first_term() -> None:
