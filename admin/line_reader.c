@@ -9,6 +9,8 @@
 #include "base/utf8.h"
 
 #define LINE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
+#define PART_SIZE_MIN 256
+#define PART_SIZE_MAX 65536
 
 void line_reader_init(struct line_reader *lines, FILE *file)
 {
@@ -20,19 +22,31 @@ void line_reader_deinit(struct line_reader *lines)
     buf_wipe(&lines->bytes);
 }
 
+/* Appends a part of a line, and returns true if the line continues. getline()
+ * is not used, because it cannot limit the length. */
+static bool read_part(FILE *file, struct buf *bytes)
+{
+    size_t size = min_size(max_size(bytes->len, PART_SIZE_MIN), PART_SIZE_MAX);
+    char *part = (char *)buf_extend(bytes, size);
+    const char *end;
+
+    /* The input may contain NULs, so the last NUL must be the terminator. */
+    memset(part, ' ', size);
+    end =
+        fgets(part, (int)size, file) == NULL ? NULL : memrchr(part, '\0', size);
+    bytes->len -= size - (end == NULL ? 0 : (size_t)(end - part));
+    return end == part + size - 1 && end[-1] != '\n';
+}
+
 /* Reads up to and including the next LF. It does not read ahead, because the
  * input may be interactive. Returns false at the end of the file or on
  * error. */
 static bool read_raw_line(struct line_reader *lines)
 {
     struct buf *bytes = &lines->bytes;
-    int byte = 0;
 
     buf_clear(bytes);
-    while (byte != '\n' && bytes->len < LINE_SIZE_MAX &&
-           /* NOLINTNEXTLINE(concurrency-mt-unsafe): the file is not shared */
-           (byte = getc_unlocked(lines->file)) != EOF) {
-        *buf_extend(bytes, 1) = (uint8_t)byte;
+    while (read_part(lines->file, bytes) && bytes->len < LINE_SIZE_MAX) {
     }
     if (bytes->len >= LINE_SIZE_MAX) {
         lines->error = "the line is longer than 64 MB";

@@ -5,7 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/scan.h"
 #include "base/utf8.h"
+
+#define ESCAPE_MAX 6 /* the length of an escape such as \u001b */
+/* The number of bytes for whose escapes the output space is reserved at once.
+ */
+#define CHUNK_SIZE 256
 
 static void begin_line(struct json *json)
 {
@@ -55,47 +61,76 @@ void json_open(struct json *json, const char *key, char bracket)
     open_bracket(json, bracket);
 }
 
-static void write_escaped_char(const struct json *json, uint32_t character)
+/* Stores the escape for an ASCII character, and returns its length. */
+static size_t store_escape(uint8_t *to, uint8_t character, bool letters)
 {
-    static const char from[] = "\b\f\n\r\t\"\\", to[] = "bfnrt\"\\";
-    const char *at =
-        json->letters ? memchr(from, (int)character, sizeof(from) - 1) : NULL;
+    static const char hex[] = "0123456789abcdef";
+    static const uint8_t letter[0x80] = {
+        ['\b'] = 'b', ['\f'] = 'f', ['\n'] = 'n', ['\r'] = 'r',
+        ['\t'] = 't', ['"'] = '"',  ['\\'] = '\\'};
 
-    if (at != NULL) {
-        buf_printf(json->out, "\\%c", to[at - from]);
-    } else {
-        buf_printf(json->out, "\\u%04x", character);
+    to[0] = '\\';
+    if (letters && letter[character] != 0) {
+        to[1] = letter[character];
+        return 2;
     }
+    to[1] = 'u';
+    to[2] = to[3] = '0';
+    to[4] = (uint8_t)hex[character >> 4];
+    to[5] = (uint8_t)hex[character & 15];
+    return ESCAPE_MAX;
+}
+
+/* Accepts either one byte or a vector of bytes. */
+#define NEEDS_ESCAPE(c) \
+    (((c) < ' ') | ((c) == '"') | ((c) == '\\') | ((c) == 0x7f))
+
+/* Writes a part of a valid UTF-8 string. */
+static void write_escaped_chunk(const struct json *json, struct slice chunk)
+{
+    const uint8_t *from = chunk.ptr, *end = from + chunk.len;
+    uint8_t *to = buf_extend(json->out, ESCAPE_MAX * chunk.len);
+    bool letters = json->letters;
+
+    while (from < end) {
+        if (end - from >= SCAN_WIDTH) {
+            scan_bytes bytes = scan_load(from);
+            size_t plain = scan_first((scan_matches)NEEDS_ESCAPE(bytes));
+
+            memcpy(to, from, SCAN_WIDTH);
+            from += plain;
+            to += plain;
+            if (plain < SCAN_WIDTH) {
+                to += store_escape(to, *from++, letters);
+            }
+        } else if (NEEDS_ESCAPE(*from)) {
+            to += store_escape(to, *from++, letters);
+        } else {
+            *to++ = *from++;
+        }
+    }
+    json->out->len = (size_t)(to - json->out->data);
 }
 
 /* Writes text as a quoted and escaped JSON string. */
 static void write_quoted_string(const struct json *json, struct slice text)
 {
-    struct buf *out = json->out;
-    size_t plain = 0; /* Start of the pending bytes that need no escaping. */
+    buf_append_text(json->out, "\"");
+    while (text.len > 0) {
+        size_t valid = utf8_valid_length(text);
 
-    buf_append_text(out, "\"");
-    for (size_t i = 0; i < text.len;) {
-        uint32_t character = 0;
-        size_t len = utf8_decode(slice_after(text, i), &character);
-
-        if (len > 0 && character >= ' ' && character != '"' &&
-            character != '\\' && character != 0x7f) {
-            i += len;
-            continue;
+        for (size_t at = 0; at < valid; at += CHUNK_SIZE) {
+            write_escaped_chunk(
+                json,
+                slice_make(text.ptr + at, min_size(valid - at, CHUNK_SIZE)));
         }
-        buf_append(out, slice_make(text.ptr + plain, i - plain));
-        if (len == 0) {
-            buf_append_text(out, "\\ufffd");
-            len = 1;
-        } else {
-            write_escaped_char(json, character);
+        if (valid < text.len) {
+            buf_append_text(json->out, "\\ufffd");
+            valid++;
         }
-        i += len;
-        plain = i;
+        text = slice_after(text, valid);
     }
-    buf_append(out, slice_make(text.ptr + plain, text.len - plain));
-    buf_append_text(out, "\"");
+    buf_append_text(json->out, "\"");
 }
 
 void json_open_escaped_key(struct json *json, struct slice key, char bracket)

@@ -30,6 +30,7 @@ base_libbase_a_SOURCES = \
 	base/portable.c base/portable.h \
 	base/prng.c base/prng.h \
 	base/ring.c base/ring.h \
+	base/scan.h \
 	base/slice.h \
 	base/text.h \
 	base/text_file.c base/text_file.h \

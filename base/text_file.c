@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "base/scan.h"
 
 #define LINE_FILE_MAX ((size_t)64 * 1024)
 
@@ -49,14 +50,11 @@ static bool is_newline(uint8_t c)
 
 bool text_next_line(struct slice *text, struct slice *line)
 {
-    size_t len = 0;
     struct slice rest = *text;
+    size_t len = scan_for_either(rest, '\n', '\r');
 
     if (rest.len == 0) {
         return false;
-    }
-    while (len < rest.len && !is_newline(rest.ptr[len])) {
-        len++;
     }
     *line = slice_make(rest.ptr, len);
     if (len + 1 < rest.len && rest.ptr[len] == '\r' &&

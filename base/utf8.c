@@ -1,6 +1,8 @@
 /* Implements UTF-8 encoding, decoding and validation. */
 #include "base/utf8.h"
 
+#include "base/scan.h"
+
 size_t utf8_decode(struct slice bytes, uint32_t *character)
 {
     static const uint32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -44,16 +46,61 @@ size_t utf8_encode(uint32_t character, uint8_t to[4])
     return len;
 }
 
+/* Returns true if each of the SCAN_WIDTH bytes at p is valid after the three
+ * bytes that precede it. The rules are those of RFC 3629, section 4. */
+static bool block_is_valid(const uint8_t *p)
+{
+    scan_bytes byte = scan_load(p), back1 = scan_load(p - 1);
+    scan_bytes back2 = scan_load(p - 2), back3 = scan_load(p - 3);
+
+    if (scan_first((scan_matches)((byte | back1 | back2 | back3) >= 0x80)) ==
+        SCAN_WIDTH) {
+        return true;
+    }
+    return scan_first((scan_matches)(
+               /* A missing or unexpected continuation byte. */
+               (((back1 >= 0xc0) | (back2 >= 0xe0) | (back3 >= 0xf0)) ^
+                ((byte & 0xc0) == 0x80)) |
+               /* An overlong encoding. */
+               ((byte & 0xfe) == 0xc0) | ((back1 == 0xe0) & (byte < 0xa0)) |
+               ((back1 == 0xf0) & (byte < 0x90)) |
+               /* A surrogate, or a character above U+10FFFF. */
+               ((back1 == 0xed) & (byte >= 0xa0)) |
+               ((back1 == 0xf4) & (byte >= 0x90)) | (byte >= 0xf5))) ==
+           SCAN_WIDTH;
+}
+
+/* Decodes from the offset `at` until it reaches `end` or an invalid byte, and
+ * returns the new offset. */
+static size_t skip_characters(struct slice bytes, size_t at, size_t end)
+{
+    uint32_t character;
+
+    for (size_t len = 1; at < end && len > 0; at += len) {
+        len = bytes.ptr[at] < 0x80
+                  ? 1
+                  : utf8_decode(slice_after(bytes, at), &character);
+    }
+    return at;
+}
+
+size_t utf8_valid_length(struct slice bytes)
+{
+    size_t start = skip_characters(bytes, 0, min_size(bytes.len, 3));
+    size_t at = start;
+
+    while (at >= 3 && bytes.len - at >= SCAN_WIDTH &&
+           block_is_valid(bytes.ptr + at)) {
+        at += SCAN_WIDTH;
+    }
+    /* Return to the start of the last character, which may be incomplete. */
+    while (at > start && (bytes.ptr[--at] & 0xc0) == 0x80) {
+    }
+    return skip_characters(bytes, at, bytes.len);
+}
+
 bool utf8_is_text(struct slice bytes)
 {
-    for (size_t i = 0; i < bytes.len;) {
-        uint32_t character;
-        size_t len = utf8_decode(slice_after(bytes, i), &character);
-
-        if (len == 0 || character == 0) {
-            return false;
-        }
-        i += len;
-    }
-    return true;
+    return bytes.len == 0 || (utf8_valid_length(bytes) == bytes.len &&
+                              memchr(bytes.ptr, 0, bytes.len) == NULL);
 }

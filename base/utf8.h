@@ -13,6 +13,8 @@
 size_t utf8_decode(struct slice bytes, uint32_t *character);
 /* Encodes a character into `to` and returns its length in bytes. */
 size_t utf8_encode(uint32_t character, uint8_t to[4]);
+/* Returns the length of the longest prefix that is valid UTF-8. */
+size_t utf8_valid_length(struct slice bytes);
 /* Returns true if the bytes are valid UTF-8 and contain no NUL. */
 bool utf8_is_text(struct slice bytes);
 

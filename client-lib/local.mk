@@ -5,7 +5,7 @@ client_pure_sources = \
 	base/clock.c base/duration.c base/err.c base/hash.c base/hash_table.c \
 	base/log.c base/map.c \
 	base/mem.c base/mem_util.c base/parse.c base/portable.c base/prng.c \
-	base/slice.h base/text_file.c base/utf8.c \
+	base/scan.h base/slice.h base/text_file.c base/utf8.c \
 	proto/address.c proto/client.c proto/client_op.c proto/digest_md5.c \
 	proto/epoch_table.c proto/frame.c proto/history.c \
 	proto/jute.c proto/owner.c proto/path.c proto/quota_limits.c \

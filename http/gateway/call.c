@@ -27,7 +27,7 @@ void call_free(struct call *call)
 
 struct json *call_begin_reply(struct call *call, const char *path)
 {
-    call->json = (struct json){.out = &call->out};
+    call->json = (struct json){.out = &call->out, .letters = true};
     json_open(&call->json, NULL, '{');
     if (path != NULL) {
         json_text(&call->json, "path", path);

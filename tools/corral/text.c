@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/parse.h"
+#include "base/scan.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client-lib/acl_text.h"
@@ -368,26 +369,62 @@ void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how)
     }
 }
 
+/* Marks the bytes with which the characters that cli_escape_json() escapes can
+ * begin. The JSON writer has already escaped the characters below a space. */
+static void mark_first_bytes(bool marks[256])
+{
+    for (size_t i = 0; i < ARRAY_SIZE(invisible_ranges); i++) {
+        const struct code_point_range *range = &invisible_ranges[i];
+        uint8_t first[4], last[4];
+
+        if (!range->in_texts && range->last >= ' ') {
+            (void)utf8_encode(range->first, first);
+            (void)utf8_encode(range->last, last);
+            for (unsigned byte = first[0]; byte <= last[0]; byte++) {
+                marks[byte] = (byte & 0xc0) != 0x80; /* a continuation byte */
+            }
+        }
+    }
+}
+
+/* Returns the offset of the next marked byte, or json.len. */
+static size_t find_marked(struct slice json, size_t at, const bool marks[256])
+{
+    while (json.len - at >= SCAN_WIDTH &&
+           scan_first((scan_matches)(scan_load(json.ptr + at) >= 0x7f)) ==
+               SCAN_WIDTH) {
+        at += SCAN_WIDTH;
+    }
+    while (at < json.len && !marks[json.ptr[at]]) {
+        at++;
+    }
+    return at;
+}
+
 void cli_escape_json(struct buf *out, struct slice json)
 {
-    for (size_t i = 0; i < json.len;) {
-        uint32_t character = 0;
+    bool suspect[256] = {false};
+    size_t written = 0;
+
+    mark_first_bytes(suspect);
+    for (size_t i = 0; (i = find_marked(json, i, suspect)) < json.len; i++) {
+        uint32_t character;
         size_t len = utf8_decode(slice_after(json, i), &character);
 
-        if (len < 2 && character != 0x7f) {
-            len = 1;
-            buf_append(out, slice_make(json.ptr + i, 1));
-        } else if (!is_invisible(character, false)) {
-            buf_append(out, slice_make(json.ptr + i, len));
-        } else if (character < 0x10000) {
+        if (len == 0 || !is_invisible(character, false)) {
+            continue;
+        }
+        buf_append(out, slice_make(json.ptr + written, i - written));
+        written = i + len;
+        if (character < 0x10000) {
             buf_printf(out, "\\u%04x", character);
         } else {
             buf_printf(out, "\\u%04x\\u%04x",
                        0xd800 + ((character - 0x10000) >> 10),
                        0xdc00 + (character & 0x3ff));
         }
-        i += len;
     }
+    buf_append(out, slice_after(json, written));
 }
 
 void cli_hex_dump(struct buf *out, struct slice bytes)

@@ -96,3 +96,28 @@ Test(cli_lines, number_of_the_first_line_with_invalid_utf8_is_recorded)
     line_reader_deinit(&lines);
     (void)fclose(file);
 }
+
+/* Long lines are read in parts. */
+Test(cli_lines, ends_and_nuls_are_found_in_lines_of_any_length)
+{
+    char text[1100];
+
+    for (size_t size = 1; size < sizeof(text); size++) {
+        for (size_t i = 0; i < 3; i++) {
+            struct line_reader lines;
+            size_t len = 0;
+            FILE *file;
+
+            memset(text, ' ', size);
+            text[size] = " \n"[i]; /* The third character is a NUL. */
+            file = fmemopen(text, size + 1, "r");
+            line_reader_init(&lines, file);
+            cr_expect_eq(line_reader_next(&lines, &len) == NULL, i == 2);
+            cr_expect_eq(len, i == 2 ? 0 : size + 1 - i);
+            cr_expect_null(line_reader_next(&lines, &len));
+            cr_expect_eq(lines.error != NULL, i == 2);
+            line_reader_deinit(&lines);
+            (void)fclose(file);
+        }
+    }
+}

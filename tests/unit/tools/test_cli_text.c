@@ -350,6 +350,25 @@ Test(cli_text, base64_round_trips)
     }
 }
 
+Test(cli_text, base64_allows_only_whitespace_between_digits)
+{
+    static const char text[] = "YWJjZGVmZ2hpamtsbW4=";
+
+    for (int at = 0; at < (int)sizeof(text); at++) {
+        for (const char *extra = " \n=-\xc1"; *extra != '\0'; extra++) {
+            struct buf changed = {0}, out = {0};
+            bool valid = *extra == ' ' || *extra == '\n';
+
+            buf_printf(&changed, "%.*s%c%s", at, text, *extra, text + at);
+            cr_expect_eq(base64_decode(&out, buf_bytes(&changed)), valid);
+            cr_expect(!valid ||
+                      slice_equal_text(buf_bytes(&out), "abcdefghijklmn"));
+            buf_deinit(&changed);
+            buf_deinit(&out);
+        }
+    }
+}
+
 Test(cli_text, invalid_base64_is_rejected)
 {
     static const char *const texts[] = {
