@@ -93,6 +93,28 @@ Test(base_crc32c, chunked_and_one_shot_checksums_of_long_input_match)
     }
 }
 
+Test(base_crc32c, matches_the_bitwise_definition_at_every_alignment)
+{
+    uint8_t bytes[3200];
+
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] = (uint8_t)(i * i >> 3);
+    }
+    for (size_t start = 0; start < 8; start++) {
+        uint32_t crc = UINT32_MAX;
+        size_t wrong = 0;
+
+        for (size_t end = start; end < sizeof(bytes); end++) {
+            wrong += crc32c(0, slice_make(bytes + start, end - start)) != ~crc;
+            crc ^= bytes[end];
+            for (int bit = 0; bit < 8; bit++) {
+                crc = crc >> 1 ^ (crc & 1) * 0x82f63b78;
+            }
+        }
+        cr_expect_eq(wrong, 0, "%zu", start);
+    }
+}
+
 Test(base_blob, blob_copies_its_data_and_is_reference_counted)
 {
     char text[] = "bytes";
