@@ -25,6 +25,7 @@ admin_libadmin_a_SOURCES = \
 	admin/import/export_format.c admin/import/export_format.h \
 	admin/import/import.c admin/import/import.h \
 	admin/import/import_atomic.c \
+	admin/import/import_batch.c \
 	admin/import/import_fences.c \
 	admin/import/import_internal.h \
 	admin/import/import_memory.c \

@@ -9,7 +9,8 @@
 
 #define WINDOW_BYTES (32U << 20)
 #define PAUSE_MS 100
-/* A sender that never has to wait reports progress after this many requests. */
+/* A sender that never has to wait reports progress after this many requests,
+ * and before each request that is sent alone. */
 #define PROGRESS_REQUESTS 256
 
 void pipeline_init(struct pipeline *pipe, struct task task, const char *what)
@@ -49,7 +50,7 @@ bool pipeline_reserve(struct pipeline *pipe, size_t bytes)
     bool go;
 
     (void)pthread_mutex_lock(&pipe->mutex);
-    if (++pipe->reserved % PROGRESS_REQUESTS == 0) {
+    if (++pipe->reserved % PROGRESS_REQUESTS == 0 || bytes == PIPELINE_ALONE) {
         report_progress(pipe);
     }
     while (!pipe->stop && pipe->outstanding > 0 &&

@@ -213,18 +213,6 @@ static bool is_omitted_root(const struct import *import,
     return import->without_root && strcmp(line->path, import->root) == 0;
 }
 
-static size_t estimate_create_size(const struct export_line *line,
-                                   const char *path)
-{
-    size_t bytes = IMPORT_OP_BYTES + strlen(path) + line->len;
-
-    for (size_t i = 0; i < line->acl.count; i++) {
-        bytes += 3 * sizeof(int32_t) + strlen(line->acl.items[i].scheme) +
-                 strlen(line->acl.items[i].id);
-    }
-    return bytes;
-}
-
 static void record_node(struct import *import, const struct export_line *line)
 {
     /* With --to, the root of the subtree gets a different parent, so do not
@@ -238,7 +226,7 @@ static void record_node(struct import *import, const struct export_line *line)
                             line->kind != CORRAL_EPHEMERAL && !is_top);
     if (line->kind != CORRAL_EPHEMERAL) {
         import->result->total++;
-        import->bytes += estimate_create_size(line, whole);
+        import->bytes += import_create_size(line, whole);
         import->lines_memory += line->memory;
         if (import->without_root &&
             slice_equal_text(path_parent(slice_from_text(line->path)),
@@ -458,7 +446,7 @@ static void suggest_options(const struct import *import)
 
 static int import_pipelined(struct import *import, FILE *file)
 {
-    int status, failed;
+    int status, flushed, failed;
 
     /* The callbacks that overwrite znodes need this ACL, and cannot wait. */
     if (!import->restores && import->has_acls && !import->options.no_acl &&
@@ -470,7 +458,10 @@ static int import_pipelined(struct import *import, FILE *file)
     import->pipe.total = import->result->total;
     import->pipe.ignores_lost = import->is_copy;
     status = import_lines(import, file);
+    flushed = import_flush_batches(import);
+    status = status == CORRAL_OK ? flushed : status;
     failed = pipeline_wait_and_deinit(&import->pipe);
+    import_discard_batches(import);
     import->result->uncertain = import->pipe.lost > 0;
     if (!import->is_copy) {
         suggest_options(import);

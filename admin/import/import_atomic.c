@@ -114,13 +114,8 @@ void import_add_to_transaction(struct import *import, struct export_line *line)
         parent->in_transaction = true;
         znode.sequence = early > 0 ? early : 0;
     }
-    append_op(txn, import->restores
-                       ? (struct restore_op){.znode = znode}
-                       : (struct restore_op){.op = {.type = CORRAL_OP_CREATE,
-                                                    .path = znode.path,
-                                                    .data = znode.data,
-                                                    .len = znode.len,
-                                                    .create = znode.create}});
+    append_op(txn, import->restores ? (struct restore_op){.znode = znode}
+                                    : import_ordinary_create(&znode));
 }
 
 /* Raises a counter that the creates do not raise far enough. */
@@ -172,9 +167,7 @@ static int commit(struct import *import)
         return CORRAL_OK;
     }
     if (failed == txn->count) {
-        result->uncertain = code == CORRAL_CONNECTION_LOSS ||
-                            code == CORRAL_SESSION_EXPIRED ||
-                            code == CORRAL_OPERATION_TIMEOUT;
+        result->uncertain = import_may_be_applied(code);
         return task_fail(import->task, code, import->what, result->path);
     }
     op = &txn->ops[failed];

@@ -2,7 +2,8 @@
  * nodes, and import_parents.c completes their parents when all children
  * exist. Before that, import_servers.c finds out what the servers support, and
  * import_fences.c sets the subtree ACLs. import_atomic.c replaces the pipelined
- * requests of a small import with one transaction. */
+ * requests of a small import with one transaction, and import_batch.c combines
+ * those of a large import into multis. */
 #ifndef CORRAL_ADMIN_IMPORT_IMPORT_INTERNAL_H
 #define CORRAL_ADMIN_IMPORT_IMPORT_INTERNAL_H
 
@@ -40,6 +41,24 @@ struct import_node {
      * used while the znode is being overwritten. */
     struct corral_result *old_acl;
     int write_code;
+};
+
+/* Consecutive znodes, which are linked through their field `next`. */
+struct import_batch {
+    struct import_node *first, *last;
+    size_t count;
+    size_t bytes, memory; /* the estimated sizes of the creates and the nodes */
+};
+
+struct import_batches {
+    struct import_batch unsent;
+    /* The znodes of the outstanding multi. Its callback removes them, unless
+     * the multi was rejected. */
+    struct import_batch sent;
+    bool awaits_reply;
+    /* The number of batches that are still to be sent as individual requests,
+     * and the value that this number gets after the next rejection. */
+    unsigned pause, next_pause;
 };
 
 struct import {
@@ -94,6 +113,7 @@ struct import {
     /* List of znodes whose ACL must still be set, or whose temporary ACL must
      * be reported. Protected by the pipeline's mutex. */
     struct import_node *late;
+    struct import_batches batches;
     struct pipeline pipe;
 };
 
@@ -101,6 +121,24 @@ struct import {
 static inline const char *import_retry_option(const struct import *import)
 {
     return import->options.overwrite ? "--overwrite" : "--skip-existing";
+}
+
+/* Returns true if a request with this result may have been applied. */
+static inline bool import_may_be_applied(int code)
+{
+    return code == CORRAL_OK || code == CORRAL_CONNECTION_LOSS ||
+           code == CORRAL_SESSION_EXPIRED || code == CORRAL_OPERATION_TIMEOUT;
+}
+
+/* Returns an ordinary create, which ignores the flags and the counter. */
+static inline struct restore_op
+import_ordinary_create(const struct restore_znode *znode)
+{
+    return (struct restore_op){.op = {.type = CORRAL_OP_CREATE,
+                                      .path = znode->path,
+                                      .data = znode->data,
+                                      .len = znode->len,
+                                      .create = znode->create}};
 }
 
 /* Returns the path with the chroot. The caller must free the result. */
@@ -145,10 +183,25 @@ void import_add_to_transaction(struct import *import, struct export_line *line);
  * updated status. */
 int import_end_transaction(struct import *import, int status);
 
-/* Sends the request that creates the znode, taking ownership of line. The
+/* Creates a znode now or with a later batch, taking ownership of line. The
  * caller must stop reading on any status other than CORRAL_OK. Failed requests
  * are reported by the pipeline. */
 int import_create_node(struct import *import, struct export_line *line);
+/* Sends all remaining znodes, so that later requests follow their creates.
+ * Returns CORRAL_INTERRUPTED if the pipeline has stopped. */
+int import_flush_batches(struct import *import);
+/* Frees the znodes that remain after the pipeline has stopped. */
+void import_discard_batches(struct import *import);
+
+/* Returns the restoreZnode operation that creates a znode. */
+struct restore_znode import_prepare_restore(struct import_node *node);
+/* Returns true if the create of a znode needs additional requests. */
+bool import_reserves_numbers(const struct import_node *node);
+/* Creates a znode with its own request, taking ownership of node. Returns false
+ * if the pipeline has stopped. */
+bool import_send_node(struct import_node *node);
+/* Estimates the size of the operation that creates a znode at path. */
+size_t import_create_size(const struct export_line *line, const char *path);
 /* Returns the type and TTL with which the servers can create the znode. */
 struct corral_create_options
 import_create_options(const struct import *import,

@@ -8,32 +8,6 @@
 #include "client-lib/reason.h"
 #include "client-lib/restore_znode.h"
 #include "client-lib/result.h"
-#include "proto/path.h"
-
-/* Creates the missing ancestors of path. This is needed for the first znode in
- * the file and for other znodes whose parents are not in the file. */
-static int create_ancestors(struct import *import, const char *path)
-{
-    char *parent;
-    bool is_known;
-    int code;
-
-    if (import->only_new || path[1] == '\0' ||
-        (import->made != NULL && path_text_is_within(path, import->made))) {
-        return CORRAL_OK;
-    }
-    parent = text_copy(path_parent(slice_from_text(path)));
-    is_known = parent[1] == '\0' || (import->made != NULL &&
-                                     path_text_is_within(import->made, parent));
-    code = is_known ? CORRAL_OK
-                    : task_fail(import->task,
-                                corral_make_path_wait(import->client, parent),
-                                import->what, parent);
-    mem_free(import->made);
-    import->made = mem_copy_text(path);
-    mem_free(parent);
-    return code;
-}
 
 void import_node_free(struct import_node *node)
 {
@@ -68,13 +42,6 @@ bool import_acls_equal(struct corral_acl_list a, struct corral_acl_list b)
     return a.count == b.count;
 }
 
-/* Returns true if a request with this result may have been applied. */
-static bool may_be_applied(int code)
-{
-    return code == CORRAL_OK || code == CORRAL_CONNECTION_LOSS ||
-           code == CORRAL_SESSION_EXPIRED;
-}
-
 static void complete_node_import(struct import_node *node, int code)
 {
     struct pipeline *pipe = &node->import->pipe;
@@ -87,7 +54,7 @@ static void complete_node_import(struct import_node *node, int code)
     }
     node->may_keep_temporary_acl =
         code != CORRAL_OK && (node->may_keep_temporary_acl ||
-                              (node->acl_last && may_be_applied(code)));
+                              (node->acl_last && import_may_be_applied(code)));
     if ((node->acl_last && code == CORRAL_OK) || node->may_keep_temporary_acl) {
         (void)pthread_mutex_lock(&pipe->mutex);
         node->next = node->import->late;
@@ -248,7 +215,7 @@ static void on_made_private(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
 
-    node->may_keep_temporary_acl = may_be_applied(result->code);
+    node->may_keep_temporary_acl = import_may_be_applied(result->code);
     if (result->code == CORRAL_OK) {
         write_data(node, on_private_data_written);
     } else {
@@ -390,6 +357,17 @@ static void on_create_reply(void *arg, const struct corral_result *result)
     handle_create_result(node, result->code);
 }
 
+bool import_reserves_numbers(const struct import_node *node)
+{
+    const struct import *import = node->import;
+    const struct import_parent *parent =
+        import->options.skip
+            ? import_parents_find(&import->parents, node->line.path)
+            : NULL;
+
+    return parent != NULL && parent->next >= 0 && parent->highest >= 0;
+}
+
 /* Creates a parent and reserves its children's numbers, because a child would
  * be skipped if a running application got that child's name. The reservation
  * before the create keeps an existing parent from expiring, and the one after
@@ -428,7 +406,18 @@ import_create_options(const struct import *import,
                                                        .ttl_ms = line->ttl_ms};
 }
 
-static int send_create(struct import_node *node)
+size_t import_create_size(const struct export_line *line, const char *path)
+{
+    size_t bytes = IMPORT_OP_BYTES + strlen(path) + line->len;
+
+    for (size_t i = 0; i < line->acl.count; i++) {
+        bytes += 3 * sizeof(int32_t) + strlen(line->acl.items[i].scheme) +
+                 strlen(line->acl.items[i].id);
+    }
+    return bytes;
+}
+
+struct restore_znode import_prepare_restore(struct import_node *node)
 {
     const struct import *import = node->import;
     const struct export_line *line = &node->line;
@@ -441,47 +430,49 @@ static int send_create(struct import_node *node)
                                       import_create_options(import, line)};
 
     znode.create.acl = node->acl;
-    if (!import->restores) {
-        return corral_create(import->client, node->path, line->data, line->len,
-                             &znode.create, on_create_reply, node);
-    }
     if (parent != NULL) {
         parent->unfinished = true;
         node->flags = ZK_ZNODE_UNFINISHED;
+        znode.sequence = import_reserves_numbers(node)
+                             ? import_parent_target_counter(parent)
+                             : early_counter(node, true);
     }
     znode.flags = ZK_ZNODE_CREATE | node->flags;
-    znode.sequence = early_counter(node, true);
-    if (import->options.skip && parent != NULL && parent->next >= 0 &&
-        parent->highest >= 0) {
-        znode.sequence = import_parent_target_counter(parent);
-        return create_and_reserve(node, &znode);
-    }
-    return client_restore_znode(import->client, &znode, on_create_reply, node);
+    return znode;
 }
 
-int import_create_node(struct import *import, struct export_line *line)
+static int send_create(struct import_node *node)
 {
-    struct import_node *node = MEM_NEW(struct import_node);
-    int status, code;
+    const struct import *import = node->import;
+    const struct export_line *line = &node->line;
+    struct restore_znode znode;
 
-    *node = (struct import_node){
-        .import = import,
-        .line = *line,
-        .path = import_destination_path(import, line->path),
-        .version = -1,
-    };
-    node->bytes = line->len + line->memory + strlen(node->path) + 256;
-    status = create_ancestors(import, node->path);
-    if (status == CORRAL_OK) {
-        node->acl = import_choose_acl(import, node, &status);
+    if (!import->restores) {
+        struct corral_create_options options =
+            import_create_options(import, line);
+
+        options.acl = node->acl;
+        return corral_create(import->client, node->path, line->data, line->len,
+                             &options, on_create_reply, node);
     }
-    if (status != CORRAL_OK || !pipeline_reserve(&import->pipe, node->bytes)) {
+    znode = import_prepare_restore(node);
+    return import_reserves_numbers(node)
+               ? create_and_reserve(node, &znode)
+               : client_restore_znode(import->client, &znode, on_create_reply,
+                                      node);
+}
+
+bool import_send_node(struct import_node *node)
+{
+    int code;
+
+    if (!pipeline_reserve(&node->import->pipe, node->bytes)) {
         import_node_free(node);
-        return status != CORRAL_OK ? status : CORRAL_INTERRUPTED;
+        return false;
     }
     code = send_create(node);
     if (code != CORRAL_OK) {
         complete_node_import(node, code);
     }
-    return CORRAL_OK;
+    return true;
 }

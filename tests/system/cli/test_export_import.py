@@ -2,6 +2,7 @@
 """Checks that corral export and import copy a subtree faithfully, and that
 corral accepts text files in the formats in which editors save them."""
 
+import contextlib
 import json
 import os
 import tempfile
@@ -275,6 +276,88 @@ def test_import_reports_an_unknown_outcome_after_connection_loss() -> None:
         cli('import', '--skip-existing', stdin=nodes)
         equal(cli('count', '/lost'), '3000\n')
         proxy.close()
+
+
+def wide_tree(top: str, count: int, **fields: Any) -> List[Dict[str, Any]]:
+    """Returns a subtree that is large enough to be imported in batches."""
+    return [dict({'path': top, 'data': '', 'sequence': count}, **fields)] + [
+        {'path': '%s/%04d' % (top, i), 'data': 'x'} for i in range(count)]
+
+
+def transactions(cli: Cli, path: str) -> int:
+    """Counts the transactions from a znode's create to its last child's."""
+    stat = cli.json('stat', path)[0]['stat']
+    return int(stat['pzxid'] - stat['czxid'] + 1)
+
+
+def test_a_large_import_needs_few_transactions() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        for top, fields in (('/open', {}), ('/box', {'kind': 'container'}),
+                            ('/closed', {'acl': READ_ONLY})):
+            lines = wide_tree(top, 4999, **fields)
+            equal(cli.json('import', stdin=file_of(lines))[0]['created'], 5000)
+            equal(znodes(cli, 'export', top), lines)
+            equal(transactions(cli, top), 3)
+        # The missing ancestor must not be created before the root.
+        lines = wide_tree('/a', 600, acl=PRIVATE) + [
+            {'path': '/b', 'data': ''}, {'path': '/a/new/x', 'data': ''}]
+        shop = Cli(server.hosts, CORRAL_AUTH='digest:' + SHOP)
+        shop('import', stdin=file_of(lines))
+        equal(shop.json('getacl', '/a')[0]['acl'], PRIVATE)
+
+
+def test_a_rejected_batch_is_repeated_in_the_order_of_the_file() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        for top, option, counts, data in (
+                ('/s', '--skip-existing', (4997, 3, 0), ('old', 'x')),
+                ('/o', '--overwrite', (4997, 0, 3), ('x', 'again'))):
+            lines = wide_tree(top, 4998)
+            lines.insert(2500, {'path': top + '/1500', 'data': 'again'})
+            cli('create', '-p', top + '/1000', 'old')
+            result = cli.json('import', option, stdin=file_of(lines))[0]
+            equal((result['created'], result['skipped'],
+                   result['overwritten']), counts)
+            equal((cli('get', top + '/1000'), cli('get', top + '/1500')), data)
+        # Batches resume after the rejected one.
+        cli('create', '/r')
+        cli('import', '--skip-existing', stdin=file_of(wide_tree('/r', 4999)))
+        assert transactions(cli, '/r') < 2020
+
+
+def test_errors_in_a_batch_name_the_failed_znode() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        cli('create', '-p', '/e/0700')
+        status, _, err = cli.result('import',
+                                    stdin=file_of(wide_tree('/e', 999)[1:]))
+        equal((status, b'/e/0700' in err), (4, True), err)
+        cli('create', '/q')
+        cli('quota', 'set', '/q', '-N', '701')
+        status, _, err = cli.result('import', '--skip-existing',
+                                    stdin=file_of(wide_tree('/q', 999)))
+        equal((status, b'/q/0700' in err), (9, True), err)
+        equal(cli('count', '/q'), '700\n')
+
+
+def test_batches_adapt_to_a_low_size_limit() -> None:
+    with CorralServer(CONFIG + 'jute.maxbuffer=8192\n') as server:
+        cli = Cli(server.hosts)
+        lines = wide_tree('/t', 10000)
+        cli('import', stdin=file_of(lines))
+        equal(znodes(cli, 'export', '/t'), lines)
+        equal(cli.json('deleteall', '/t')[0]['deleted'], 10001)
+
+
+def test_a_batch_whose_reply_is_lost_is_not_repeated() -> None:
+    with CorralServer(CONFIG + 'replayBufferSize=0\n') as server, \
+            contextlib.closing(Proxy(('127.0.0.1', server.port))) as proxy:
+        lines = file_of(wide_tree('/t', 999))
+        proxy.cut_after(3000, 'down')
+        status, _, err = Cli(proxy.hosts).result('import', stdin=lines)
+        equal((status, b'1000 request(s) received no reply' in err), (7, True))
+        equal(Cli(server.hosts)('count', '/t'), '999\n')
 
 
 def test_importing_exporting_and_deleting_100000_znodes_takes_under_2_minutes(
