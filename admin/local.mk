@@ -33,6 +33,7 @@ admin_libadmin_a_SOURCES = \
 	admin/import/import_parents.c \
 	admin/import/import_servers.c \
 	admin/import/input.c admin/import/input.h \
+	admin/import/long_strings.c admin/import/long_strings.h \
 	admin/import/move.c admin/import/move.h \
 	admin/import/parents.c admin/import/parents.h \
 	admin/json.c admin/json.h \

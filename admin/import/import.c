@@ -9,6 +9,7 @@
 #include "admin/line_reader.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "base/scan.h"
 #include "proto/path.h"
 
 /* The memory of one parsed JSON value and its key, without their text. */
@@ -31,6 +32,10 @@ static size_t estimate_parsed_size(const char *text, size_t len)
             in_string = !in_string;
         } else if (!in_string && strchr(",[{", text[i]) != NULL) {
             values++;
+        }
+        if (in_string && i + 1 < len) {
+            i += scan_for_either(slice_make(text + i + 1, len - i - 1), '"',
+                                 '\\');
         }
     }
     return len + values * JSON_VALUE_BYTES;

@@ -4,9 +4,11 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "admin/import/long_strings.h"
 #include "base/array_size.h"
 #include "base/base64.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
 #include "proto/txn.h"
@@ -65,28 +67,53 @@ static bool starts_with_four_hex_digits(const char *at, size_t left)
     return digits == 4;
 }
 
+/* Advances toward the next NUL or \u, but stops near the end of the text. */
+static size_t skip_harmless_bytes(struct slice body, size_t at)
+{
+    for (; at + SCAN_WIDTH < body.len; at += SCAN_WIDTH) {
+        scan_bytes bytes = scan_load(body.ptr + at);
+        scan_bytes next = scan_load(body.ptr + at + 1);
+        size_t first = scan_first(
+            (scan_matches)((bytes == 0) | ((bytes == '\\') & (next == 'u'))));
+
+        if (first < SCAN_WIDTH) {
+            return at + first;
+        }
+    }
+    return at;
+}
+
+/* Returns true if an odd number of backslashes precedes the offset. */
+static bool is_escaped(struct slice body, size_t at)
+{
+    size_t count = 0;
+
+    while (count < at && body.ptr[at - count - 1] == '\\') {
+        count++;
+    }
+    return count % 2 == 1;
+}
+
 /* Returns an error message if cJSON would silently truncate a string of the
  * JSON text, and otherwise NULL. cJSON ends a string at a literal or escaped
  * NUL, and decodes a \u escape with invalid digits as a NUL. */
 static const char *find_truncation(struct slice body)
 {
-    const char *at = (const char *)body.ptr;
-    size_t left = body.len;
+    for (size_t i = 0; (i = skip_harmless_bytes(body, i)) < body.len; i++) {
+        const char *at = (const char *)body.ptr + i;
+        size_t left = body.len - i;
+        bool is_unicode = left > 1 && at[0] == '\\' && at[1] == 'u';
 
-    for (; left > 0; at++, left--) {
+        if ((*at != '\0' && !is_unicode) || is_escaped(body, i)) {
+            continue;
+        }
         if (*at == '\0' || (left >= 6 && memcmp(at, "\\u0000", 6) == 0)) {
             return "JSON strings must not contain NUL (\\u0000); for binary "
                    "data, use data_base64";
         }
-        if (*at == '\\' && left > 1) {
-            if (at[1] == 'u' &&
-                !starts_with_four_hex_digits(at + 2, left - 2)) {
-                return "malformed JSON: \\u must be followed by four "
-                       "hexadecimal digits (write a backslash as \\\\)";
-            }
-            /* Skip the escaped character, which may be another backslash. */
-            at++;
-            left--;
+        if (!starts_with_four_hex_digits(at + 2, left - 2)) {
+            return "malformed JSON: \\u must be followed by four "
+                   "hexadecimal digits (write a backslash as \\\\)";
         }
     }
     return NULL;
@@ -102,14 +129,16 @@ static bool is_blank(const char *at, const char *end)
 
 cJSON *input_parse_text(struct slice text, const char **why)
 {
-    const char *start = (const char *)text.ptr, *end = NULL;
-    const char *truncation = find_truncation(text);
+    const char *truncation = find_truncation(text), *start, *end = NULL;
+    struct long_strings strings = {0};
     cJSON *json;
 
     if (truncation != NULL) {
         *why = truncation;
         return NULL;
     }
+    text = long_strings_extract(&strings, text);
+    start = (const char *)text.ptr;
     json = text.len == 0
                ? NULL
                : cJSON_ParseWithLengthOpts(start, text.len, &end, false);
@@ -120,6 +149,8 @@ cJSON *input_parse_text(struct slice text, const char **why)
         json = NULL;
         *why = "unexpected text after the JSON value";
     }
+    long_strings_restore(&strings, json);
+    long_strings_deinit(&strings);
     return json;
 }
 

@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "admin/import/export_format.h"
+#include "admin/import/input.h"
+#include "admin/import/long_strings.h"
 #include "base/err.h"
 #include "tools/corral/ensemble/quota.h"
 
@@ -218,4 +220,72 @@ Test(cli_quota, quotas_are_written_in_zookeeper_format)
     cr_expect(slice_equal_text(
         buf_bytes(&out), "count=-1,bytes=7=;byteHardLimit=9;countHardLimit=8"));
     buf_deinit(&out);
+}
+
+/* Replaces each # in the pattern with a long string that contains `part`. */
+static void check_long_strings(const char *pattern, const char *part)
+{
+    struct buf text = {0};
+    const char *why = NULL;
+    cJSON *ours, *theirs;
+
+    for (int i = 0; pattern[i] != '\0'; i++) {
+        if (pattern[i] == '#') {
+            buf_printf(&text, "\"%s%*d%s\"", part, LONG_STRING_MIN, i, part);
+        } else {
+            buf_append(&text, slice_make(pattern + i, 1));
+        }
+    }
+    theirs = cJSON_ParseWithOpts(buf_text(&text), NULL, true);
+    ours = input_parse_text(buf_bytes(&text), &why);
+    cr_expect(theirs == NULL ? ours == NULL && why != NULL
+                             : cJSON_Compare(ours, theirs, true),
+              "%s with %s", pattern, part);
+    cJSON_Delete(ours);
+    cJSON_Delete(theirs);
+    buf_deinit(&text);
+}
+
+Test(cli_export_format, long_strings_are_parsed_as_cjson_parses_them)
+{
+    static const char *const patterns[] = {
+        "#",       "{\"a\\\"\":\"\",#:[1,#,{\"b\":#},[],\"\\\\\"],\"c\":#}",
+        "[#,#",    "[#]#",
+        "[\\#]",   "[\"#]",
+        "[#,\"\\", "{#}"};
+    static const char *const parts[] = {"",
+                                        "\\b\\f\\n\\r\\t\\\"\\/\\\\",
+                                        "\\u0001\\u00E4\\u20ac\\uffff",
+                                        "\\ud83d\\udc0e",
+                                        "\\ud83d",
+                                        "\\udc0e",
+                                        "\\x",
+                                        "\\",
+                                        "\"",
+                                        "ä\t\xff"};
+
+    for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++) {
+        for (size_t j = 0; j < sizeof(parts) / sizeof(parts[0]); j++) {
+            check_long_strings(patterns[i], parts[j]);
+        }
+    }
+}
+
+Test(cli_export_format, escaped_nuls_are_rejected_at_every_offset)
+{
+    for (int before = 0; before < 40; before++) {
+        for (int slashes = 1; slashes <= 4; slashes++) {
+            struct buf text = {0};
+            const char *why = "";
+            cJSON *json;
+
+            buf_printf(&text, "\"%*s%.*su0000%*s\"", before, "", slashes,
+                       "\\\\\\\\", 39 - before, "");
+            json = input_parse_text(buf_bytes(&text), &why);
+            cr_expect_eq(strstr(why, "NUL") != NULL, slashes % 2 == 1);
+            cr_expect_eq(json == NULL, slashes % 2 == 1);
+            cJSON_Delete(json);
+            buf_deinit(&text);
+        }
+    }
 }
