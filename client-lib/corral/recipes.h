@@ -215,17 +215,17 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * unless the client's state becomes LOST.
  *
  * The deletion is atomic if the subtree has at most 10,000 znodes and their
- * paths fit in one transaction. Otherwise, the znodes are deleted individually,
- * so part of the subtree may remain after an error. Znodes are always deleted
- * individually below /zookeeper and on Apache ZooKeeper.
+ * paths fit in one transaction. Otherwise, the deletion takes many
+ * transactions, so part of the subtree may remain after an error. The deletion
+ * is never atomic below /zookeeper or on Apache ZooKeeper.
  *
  * If another client deletes and re-creates the subtree during the call, the
  * call succeeds and leaves the new subtree in place. On Apache ZooKeeper, the
  * call cannot always detect this, and may delete the new znodes.
  *
  * The result's `number` is the count of deleted znodes. The count can be
- * inexact, because an atomic deletion counts the znodes beforehand, and an
- * individual delete is not counted if its reply is lost.
+ * inexact, because an atomic deletion counts the znodes beforehand, and any
+ * other transaction is not counted if its reply is lost.
  *
  * After an error, the result's `path` is the znode at which the first error
  * occurred, or the root of the subtree if an atomic deletion failed. Errors

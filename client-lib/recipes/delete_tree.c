@@ -18,22 +18,30 @@
  * is therefore a multi that checks the root's czxid, if the servers support
  * that. A znode that is created under the original root must be deleted anyway,
  * so the czxids of the descendants do not matter.
+ *
+ * On those servers, one such multi deletes a whole batch if many consecutive
+ * znodes have the same depth. Nothing is sent while a batch is outstanding, and
+ * the znodes of a failed batch are deleted individually. A batch never contains
+ * a znode together with a descendant, because history/deletion.c would mistake
+ * that for an atomic deletion, and restore too little.
  */
 #include "client-lib/recipes/delete_tree.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
 #include "proto/client.h"
+#include "proto/path.h"
 
 enum {
     WINDOW = 2000, /* the default limit of outstanding requests */
+    /* Keeps a batch below the servers' default limit on a request's size. */
+    BATCH_PATHS_MAX = 400000,
     /* Limits the passes in case other clients keep creating znodes. */
     PASSES_MAX = 100,
     /* Limits the consecutive pauses between which no request succeeded, because
@@ -62,6 +70,9 @@ struct deletion {
      * sent, and for which no final reply has arrived. */
     size_t unsent, unanswered;
     size_t outstanding; /* the number of delete requests without a reply */
+    size_t batched;     /* the znodes of the outstanding batch, or 0 */
+    /* No batch is formed until `unsent` has fallen to this length. */
+    size_t batch_from;
     bool must_resend;   /* a delete request failed with a transient error */
     bool unconditional; /* the servers cannot check the root's czxid */
     bool root_not_empty;
@@ -281,7 +292,7 @@ static void on_listing_done(void *arg)
     job->listing = false;
     job->atomic = job->passes == 1 && job->listed > 0 &&
                   job->listed <= ZK_REMOVE_RECURSIVE_MAX;
-    job->unsent = job->unanswered = job->paths.len;
+    job->unsent = job->unanswered = job->batch_from = job->paths.len;
     if (!job->stopped) {
         job->total = job->deleted + job->listed;
     }
@@ -395,6 +406,28 @@ static void on_deleted(void *arg, const struct corral_result *result)
     send_deletes(job);
 }
 
+static void on_batch_deleted(void *arg, const struct corral_result *result)
+{
+    struct deletion *job = arg;
+    int code = result->code;
+    bool is_next = !job->must_resend && !job->stopped;
+
+    job->outstanding--;
+    job->deleted += code == CORRAL_OK ? job->batched : 0;
+    job->batched = 0;
+    if (is_next && code == CORRAL_OK) {
+        job->pauses = 0;
+        job->unanswered = job->unsent;
+    } else if (is_next &&
+               (recipe_may_retry(code) || recipe_session_ended(code))) {
+        handle_delete_reply(job, code);
+    } else if (is_next) {
+        job->unsent = job->unanswered;
+    }
+    report_progress(job);
+    send_deletes(job);
+}
+
 static void handle_atomic_delete_reply(struct deletion *job, int code)
 {
     if (code == CORRAL_OK) {
@@ -435,31 +468,77 @@ static int send_atomic_delete(void *arg, corral_done_fn *done, void *done_arg)
                                          job->root_czxid, done, done_arg);
 }
 
+/* Sends the outstanding batch, or else the next individual delete. */
 static int send_next_delete(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct deletion *job = arg;
-    const char *path = last_path(job, job->unsent);
     const struct corral_stat root = {
         .czxid = job->root_czxid, .version = -1, .aversion = -1};
-    const struct corral_op ops[] = {
-        {.type = CORRAL_OP_CHECK_STAT,
-         .path = job->path,
-         .data = &root,
-         .len = sizeof(root)},
-        {.type = CORRAL_OP_DELETE, .path = path, .version = -1}};
+    size_t count = 1 + max_size(job->batched, 1), len = job->unsent;
+    struct corral_op *ops;
     int code = lost_locks_check(job->client);
 
     if (code != CORRAL_OK) {
         return code;
     }
-    return job->unconditional
-               ? corral_delete(job->client, path, -1, done, done_arg)
-               : corral_multi(job->client, ops, ARRAY_SIZE(ops), done,
-                              done_arg);
+    if (job->unconditional) {
+        return corral_delete(job->client, last_path(job, len), -1, done,
+                             done_arg);
+    }
+    ops = MEM_ARRAY(struct corral_op, count);
+    ops[0] = (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
+                                .path = job->path,
+                                .data = &root,
+                                .len = sizeof(root)};
+    for (size_t i = 1; i < count; i++) {
+        ops[i] = (struct corral_op){.type = CORRAL_OP_DELETE,
+                                    .path = last_path(job, len),
+                                    .version = -1};
+        len -= strlen(ops[i].path) + 1;
+    }
+    code = corral_multi(job->client, ops, count, done, done_arg);
+    mem_free(ops);
+    return code;
 }
 
-/* Sends the atomic delete, or as many individual deletes as the window allows.
- * Finishes the pass if no work remains. */
+/* Sends the next znodes as a batch, or returns false if they must be deleted
+ * individually. */
+static bool send_batch(struct deletion *job)
+{
+    size_t count = 0, depth;
+
+    if (job->unconditional || job->unsent > job->batch_from) {
+        return false;
+    }
+    depth = path_depth(slice_from_text(last_path(job, job->unsent)));
+    job->batch_from = job->unsent;
+    while (job->batch_from > 0 && count < job->options.window &&
+           job->unsent - job->batch_from < BATCH_PATHS_MAX) {
+        struct slice path = slice_from_text(last_path(job, job->batch_from));
+
+        if (path_depth(path) != depth) {
+            break;
+        }
+        job->batch_from -= path.len + 1;
+        count++;
+    }
+    /* A small batch is not worth waiting for its reply. */
+    if (count <= job->options.window / 4) {
+        return false;
+    }
+    job->batched = count;
+    if (retry_write_pipelined(WRITE_VERIFIED, send_next_delete,
+                              on_batch_deleted, job) != CORRAL_OK) {
+        job->batched = 0;
+        return false;
+    }
+    job->unsent = job->batch_from;
+    job->outstanding++;
+    return true;
+}
+
+/* Sends the atomic delete, or as many individual deletes as the window allows,
+ * up to and including the next batch. Finishes the pass if no work remains. */
 static void send_deletes(struct deletion *job)
 {
     if (job->atomic && !job->syncing && !job->stopped) {
@@ -474,7 +553,8 @@ static void send_deletes(struct deletion *job)
         start_sync(job);
     }
     while (job->unsent > 0 && job->outstanding < job->options.window &&
-           !job->syncing && !job->stopped) {
+           !job->syncing && !job->stopped && job->batched == 0 &&
+           !send_batch(job)) {
         const char *path = last_path(job, job->unsent);
         int code = retry_write_pipelined(WRITE_VERIFIED, send_next_delete,
                                          on_deleted, job);

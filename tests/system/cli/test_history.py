@@ -485,6 +485,16 @@ def test_undo_reverses_the_largest_atomic_deleteall() -> None:
         equal(zk.exists('/many').numChildren, 10000)
 
 
+def test_part_of_a_subtree_that_was_deleted_in_batches_is_restored() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/app/part/a/deepest', makepath=True)
+        create_many(zk, '/app/many', 10000, b'')
+        before = nodes(zk, '/app/part')
+        cli('deleteall', '/app')
+        cli('revert', '--deleted', '/app/part', '-y')
+        equal(nodes(zk, '/app/part'), before)
+
+
 def test_undo_of_a_deleteall_ignores_earlier_deletions() -> None:
     with world() as (_, zk, cli, _):
         zk.create('/app/queue/done', makepath=True)

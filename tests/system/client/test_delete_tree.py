@@ -330,6 +330,43 @@ def test_individual_deletes_include_a_recreated_descendant() -> None:
     assert not proxy.pending and not s.zk.exists(top)
 
 
+def wide(count: int) -> List[str]:
+    """Returns names that are deleted in batches, beginning with 1/b."""
+    return ['1', '1/b'] + ['1/%d' % i for i in range(count - 1)]
+
+
+def test_a_large_tree_is_deleted_in_few_transactions() -> None:
+    s = servers('corral')
+    top = create_tree(s, wide(11000))
+    before = s.zk.exists(top + '/1').pzxid
+    with Client(s.hosts) as client:
+        equal(delete_tree(client, top), (OK, 11002, None))
+    s.zk.sync('/')
+    assert s.zk.last_zxid - before < 20
+
+
+def test_batches_handle_concurrent_changes_and_errors() -> None:
+    s = servers('corral')
+    read_only = [make_acl('world', 'anyone', read=True)]
+    for change, code, deleted, failed, remains in (
+            (lambda: s.zk.delete(top + '/1/7'), OK, 601, None, False),
+            (lambda: s.zk.create(top + '/1/7/new'), OK, 603, None, False),
+            (lambda: proxy.cut_after(0, 'up'), OK, 602, None, False),
+            (lambda: proxy.cut_after(0, 'down'), OK, 2, None, False),
+            (lambda: replace_tree(s, top, wide(600)), OK, 0, None, True),
+            (lambda: s.zk.set_acls(top + '/1', read_only),
+             NO_AUTH, 0, '/1/b', True)):
+        top = create_tree(s, wide(600))
+        proxy = TooLarge(s, top, change)
+        with contextlib.closing(proxy), \
+                Client(proxy.hosts, no_replay=1) as client:
+            equal(delete_tree(client, top),
+                  (code, deleted, failed and top + failed))
+        assert not proxy.pending
+        assert (len(s.children(top + '/1')) == 600 if remains
+                else not s.zk.exists(top))
+
+
 def test_atomic_http_delete_keeps_a_recreated_tree() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))

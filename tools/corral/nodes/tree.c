@@ -429,8 +429,8 @@ const struct cli_command cli_tree_commands[] = {
      .example = "deleteall /app",
      .notes = "A subtree of up to 10,000 znodes is deleted in one transaction. "
               "If you lack permission to delete one of its znodes, nothing is "
-              "deleted. Larger subtrees, and subtrees on ZooKeeper, are "
-              "deleted one znode at a time.\n"},
+              "deleted. Larger subtrees are deleted in batches, and subtrees "
+              "on ZooKeeper one znode at a time.\n"},
     {"ls", "[-R] [-s] [-w | --at TIME|ZXID] [PATH]",
      "List the children of a znode.", ls_options, 0, 1, run_ls, CLI_CLIENT,
      .example = "ls /app"},
