@@ -20,6 +20,7 @@ endif
 
 bench-clients: $(bench_programs)
 .PHONY: bench-clients
+EXTRA_DIST += tests/bench/bulk.py
 EXTRA_DIST += tests/bench/backup.py tests/bench/client.py tests/bench/guard.py tests/bench/members.py tests/bench/migrate.py \
 	tests/bench/replace.py \
 	tests/bench/snapshot_transfer.py tests/bench/plot.py tests/bench/light_load.py tests/bench/large_requests.py \
