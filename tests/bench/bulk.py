@@ -95,7 +95,8 @@ def measure_value(kind: str, file: str) -> Dict[str, Tuple[float, float]]:
 
 
 def values(rounds: int, file: str) -> None:
-    results = compare(VALUES, lambda kind, _: measure_value(kind, file), rounds)
+    results = compare(VALUES, lambda kind, _: measure_value(kind, file),
+                      rounds)
     table = Table('value', 'operation', 'ms per value', 'Python', 'ratio')
     for kind in VALUES:
         for operation in results[kind][0]:

@@ -348,6 +348,8 @@ def test_a_large_tree_is_deleted_in_few_transactions() -> None:
 def test_batches_handle_concurrent_changes_and_errors() -> None:
     s = servers('corral')
     read_only = [make_acl('world', 'anyone', read=True)]
+    top: str
+    proxy: TooLarge
     for change, code, deleted, failed, remains in (
             (lambda: s.zk.delete(top + '/1/7'), OK, 601, None, False),
             (lambda: s.zk.create(top + '/1/7/new'), OK, 603, None, False),
