@@ -62,43 +62,56 @@ static size_t decode_string(struct slice text, uint8_t *to, size_t *decoded)
     return at;
 }
 
-static void add_string(struct long_strings *strings, size_t number,
-                       struct slice value)
+static char *allocate_string(size_t len)
 {
-    char *text = cJSON_malloc(value.len + 1);
+    char *text = cJSON_malloc(len + 1);
 
     CHECK(text != NULL);
-    memcpy(text, value.ptr, value.len);
-    text[value.len] = '\0';
-    strings->items = mem_grow(strings->items, &strings->capacity,
-                              strings->count + 1, sizeof(*strings->items));
-    strings->items[strings->count++] = (struct long_string){number, text};
+    return text;
+}
+
+/* Returns the string of len bytes in *scratch. Takes the whole buffer if the
+ * string fills most of it, because touching new memory is slow. */
+static char *take_string(char **scratch, size_t len, size_t capacity)
+{
+    char *text = *scratch;
+
+    if (len > capacity / 2) {
+        *scratch = NULL;
+    } else {
+        text = memcpy(allocate_string(len), *scratch, len);
+    }
+    text[len] = '\0';
+    return text;
 }
 
 struct slice long_strings_extract(struct long_strings *strings,
                                   struct slice text)
 {
-    struct buf value = {0};
+    char *scratch = NULL;
     size_t copied = 0;
 
     for (size_t at = 0, number = 0; at + LONG_STRING_MIN < text.len; number++) {
         size_t start = at + scan_for_either(slice_after(text, at), '"', '"');
-        size_t end;
+        size_t end, len;
 
         start = min_size(start + 1, text.len);
-        buf_clear(&value);
-        end = start + decode_string(slice_after(text, start),
-                                    buf_extend(&value, text.len - start),
-                                    &value.len);
+        scratch = scratch != NULL ? scratch : allocate_string(text.len);
+        end = start +
+              decode_string(slice_after(text, start), (uint8_t *)scratch, &len);
         if (end < text.len && end - start >= LONG_STRING_MIN) {
-            add_string(strings, number, buf_bytes(&value));
+            strings->items =
+                mem_grow(strings->items, &strings->capacity, strings->count + 1,
+                         sizeof(*strings->items));
+            strings->items[strings->count++] = (struct long_string){
+                number, take_string(&scratch, len, text.len)};
             buf_append(&strings->rest,
                        slice_make(text.ptr + copied, start - copied));
             copied = end;
         }
         at = end + 1;
     }
-    buf_deinit(&value);
+    cJSON_free(scratch);
     if (strings->count == 0) {
         return text;
     }
