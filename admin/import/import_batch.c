@@ -13,12 +13,11 @@
 #include "admin/import/import_internal.h"
 #include "proto/path.h"
 
-/* A batch is as large as the window of individual requests, but stays below the
- * servers' default limit on the size of a request. */
-#define BATCH_NODES_MAX PIPELINE_WINDOW
+/* A multi takes a round trip, like a window of individual requests, so one with
+ * fewer znodes would slow the import on a link with high latency. */
+#define BATCH_NODES PIPELINE_WINDOW
+/* Keeps a multi below the servers' default limit on the size of a request. */
 #define BATCH_BYTES_MAX 800000
-/* A smaller batch is not worth waiting for its reply. */
-#define BATCH_NODES_MIN (BATCH_NODES_MAX / 4)
 /* Limits the batches that are sent individually after a rejection. */
 #define PAUSE_MAX 16
 
@@ -135,7 +134,7 @@ static bool send_batch(struct import *import)
     }
     if (batches->pause > 0) {
         batches->pause--;
-    } else if (batches->unsent.count >= BATCH_NODES_MIN) {
+    } else if (batches->unsent.count == BATCH_NODES) {
         return send_multi(import);
     }
     return send_individually(&batches->unsent);
@@ -163,7 +162,7 @@ static int add_to_batch(struct import *import, struct import_node *node)
     struct import_batch *batch = &import->batches.unsent;
     size_t bytes = strlen(import->access->chroot) +
                    import_create_size(&node->line, node->path);
-    bool is_full = batch->count == BATCH_NODES_MAX ||
+    bool is_full = batch->count == BATCH_NODES ||
                    batch->bytes + bytes > BATCH_BYTES_MAX ||
                    batch->memory + node->bytes > import->pipe.bytes_max / 2;
 

@@ -19,8 +19,8 @@
  * that. A znode that is created under the original root must be deleted anyway,
  * so the czxids of the descendants do not matter.
  *
- * On those servers, one such multi deletes a whole batch if many consecutive
- * znodes have the same depth. Nothing is sent while a batch is outstanding, and
+ * On those servers, one such multi deletes a batch, which is a full window of
+ * znodes of the same depth. Nothing is sent while a batch is outstanding, and
  * the znodes of a failed batch are deleted individually. A batch never contains
  * a znode together with a descendant, because history/deletion.c would mistake
  * that for an atomic deletion, and restore too little.
@@ -522,8 +522,8 @@ static bool send_batch(struct deletion *job)
         job->batch_from -= path.len + 1;
         count++;
     }
-    /* A small batch is not worth waiting for its reply. */
-    if (count <= job->options.window / 4) {
+    /* Smaller batches would need more round trips than individual deletes. */
+    if (count < job->options.window) {
         return false;
     }
     job->batched = count;

@@ -295,16 +295,25 @@ def test_a_large_import_needs_few_transactions() -> None:
         cli = Cli(server.hosts)
         for top, fields in (('/open', {}), ('/box', {'kind': 'container'}),
                             ('/closed', {'acl': READ_ONLY})):
-            lines = wide_tree(top, 4999, **fields)
-            equal(cli.json('import', stdin=file_of(lines))[0]['created'], 5000)
+            lines = wide_tree(top, 3999, **fields)
+            equal(cli.json('import', stdin=file_of(lines))[0]['created'], 4000)
             equal(znodes(cli, 'export', top), lines)
-            equal(transactions(cli, top), 3)
+            equal(transactions(cli, top), 2)
         # The missing ancestor must not be created before the root.
         lines = wide_tree('/a', 600, acl=PRIVATE) + [
             {'path': '/b', 'data': ''}, {'path': '/a/new/x', 'data': ''}]
         shop = Cli(server.hosts, CORRAL_AUTH='digest:' + SHOP)
         shop('import', stdin=file_of(lines))
         equal(shop.json('getacl', '/a')[0]['acl'], PRIVATE)
+
+
+def test_larger_values_do_not_cause_small_batches() -> None:
+    """Each batch takes a round trip, like a whole window of requests."""
+    with corral() as server:
+        cli = Cli(server.hosts)
+        cli('import', stdin=file_of([dict(line, data='x' * 1000)
+                                     for line in wide_tree('/t', 1999)]))
+        equal(transactions(cli, '/t'), 2000)
 
 
 def test_a_rejected_batch_is_repeated_in_the_order_of_the_file() -> None:
@@ -322,7 +331,7 @@ def test_a_rejected_batch_is_repeated_in_the_order_of_the_file() -> None:
             equal((cli('get', top + '/1000'), cli('get', top + '/1500')), data)
         # Batches resume after the rejected one.
         cli('create', '/r')
-        cli('import', '--skip-existing', stdin=file_of(wide_tree('/r', 4999)))
+        cli('import', '--skip-existing', stdin=file_of(wide_tree('/r', 5999)))
         assert transactions(cli, '/r') < 2020
 
 
@@ -331,12 +340,12 @@ def test_errors_in_a_batch_name_the_failed_znode() -> None:
         cli = Cli(server.hosts)
         cli('create', '-p', '/e/0700')
         status, _, err = cli.result('import',
-                                    stdin=file_of(wide_tree('/e', 999)[1:]))
+                                    stdin=file_of(wide_tree('/e', 2000)[1:]))
         equal((status, b'/e/0700' in err), (4, True), err)
         cli('create', '/q')
         cli('quota', 'set', '/q', '-N', '701')
         status, _, err = cli.result('import', '--skip-existing',
-                                    stdin=file_of(wide_tree('/q', 999)))
+                                    stdin=file_of(wide_tree('/q', 1999)))
         equal((status, b'/q/0700' in err), (9, True), err)
         equal(cli('count', '/q'), '700\n')
 
@@ -353,11 +362,11 @@ def test_batches_adapt_to_a_low_size_limit() -> None:
 def test_a_batch_whose_reply_is_lost_is_not_repeated() -> None:
     with CorralServer(CONFIG + 'replayBufferSize=0\n') as server, \
             contextlib.closing(Proxy(('127.0.0.1', server.port))) as proxy:
-        lines = file_of(wide_tree('/t', 999))
+        lines = file_of(wide_tree('/t', 1999))
         proxy.cut_after(3000, 'down')
         status, _, err = Cli(proxy.hosts).result('import', stdin=lines)
-        equal((status, b'1000 request(s) received no reply' in err), (7, True))
-        equal(Cli(server.hosts)('count', '/t'), '999\n')
+        equal((status, b'2000 request(s) received no reply' in err), (7, True))
+        equal(Cli(server.hosts)('count', '/t'), '1999\n')
 
 
 def test_importing_exporting_and_deleting_100000_znodes_takes_under_2_minutes(

@@ -337,12 +337,24 @@ def wide(count: int) -> List[str]:
 
 def test_a_large_tree_is_deleted_in_few_transactions() -> None:
     s = servers('corral')
-    top = create_tree(s, wide(11000))
+    top = create_tree(s, wide(12000))
     before = s.zk.exists(top + '/1').pzxid
     with Client(s.hosts) as client:
-        equal(delete_tree(client, top), (OK, 11002, None))
+        equal(delete_tree(client, top), (OK, 12002, None))
     s.zk.sync('/')
     assert s.zk.last_zxid - before < 20
+
+
+def test_long_paths_do_not_cause_small_batches() -> None:
+    """Each batch takes a round trip, like a whole window of requests."""
+    s = servers('corral')
+    top = create_tree(s, ['%0600d' % i for i in range(2000)])
+    before = s.zk.exists(top).pzxid
+    with contextlib.closing(TooLarge(s, top, lambda: None)) as proxy, \
+            Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 2001, None))
+    s.zk.sync('/')
+    assert s.zk.last_zxid - before > 2000
 
 
 def test_batches_handle_concurrent_changes_and_errors() -> None:
@@ -351,21 +363,21 @@ def test_batches_handle_concurrent_changes_and_errors() -> None:
     top: str
     proxy: TooLarge
     for change, code, deleted, failed, remains in (
-            (lambda: s.zk.delete(top + '/1/7'), OK, 601, None, False),
-            (lambda: s.zk.create(top + '/1/7/new'), OK, 603, None, False),
-            (lambda: proxy.cut_after(0, 'up'), OK, 602, None, False),
+            (lambda: s.zk.delete(top + '/1/7'), OK, 2001, None, False),
+            (lambda: s.zk.create(top + '/1/7/new'), OK, 2003, None, False),
+            (lambda: proxy.cut_after(0, 'up'), OK, 2002, None, False),
             (lambda: proxy.cut_after(0, 'down'), OK, 2, None, False),
-            (lambda: replace_tree(s, top, wide(600)), OK, 0, None, True),
+            (lambda: replace_tree(s, top, wide(2000)), OK, 0, None, True),
             (lambda: s.zk.set_acls(top + '/1', read_only),
              NO_AUTH, 0, '/1/b', True)):
-        top = create_tree(s, wide(600))
+        top = create_tree(s, wide(2000))
         proxy = TooLarge(s, top, change)
         with contextlib.closing(proxy), \
                 Client(proxy.hosts, no_replay=1) as client:
             equal(delete_tree(client, top),
                   (code, deleted, failed and top + failed))
         assert not proxy.pending
-        assert (len(s.children(top + '/1')) == 600 if remains
+        assert (len(s.children(top + '/1')) == 2000 if remains
                 else not s.zk.exists(top))
 
 
