@@ -178,10 +178,28 @@ static int add_to_batch(struct import *import, struct import_node *node)
     return CORRAL_OK;
 }
 
-/* Creates the missing ancestors of path. This is needed for the first znode in
- * the file and for other znodes whose parents are not in the file. */
-static int create_ancestors(struct import *import, const char *path)
+/* Returns true if an earlier line of the file describes the line's parent. */
+static bool follows_parent(const struct import *import,
+                           const struct export_line *line)
 {
+    const struct import_parent *parent;
+    char *path;
+
+    if (line->path[1] == '\0') {
+        return false;
+    }
+    path = text_copy(path_parent(slice_from_text(line->path)));
+    parent = import_parents_find(&import->parents, path);
+    mem_free(path);
+    return parent != NULL && parent->is_submitted;
+}
+
+/* Creates the missing ancestors of a znode. This is needed for the first znode
+ * in the file and for other znodes whose parents are not in the file. */
+static int create_ancestors(struct import *import,
+                            const struct import_node *node)
+{
+    const char *path = node->path;
     char *parent;
     bool is_known;
     int code;
@@ -191,8 +209,9 @@ static int create_ancestors(struct import *import, const char *path)
         return CORRAL_OK;
     }
     parent = text_copy(path_parent(slice_from_text(path)));
-    is_known = parent[1] == '\0' || (import->made != NULL &&
-                                     path_text_is_within(import->made, parent));
+    is_known =
+        parent[1] == '\0' || follows_parent(import, &node->line) ||
+        (import->made != NULL && path_text_is_within(import->made, parent));
     /* An ancestor in an unsent batch would otherwise get the open ACL. */
     code = is_known ? CORRAL_OK : import_flush_batches(import);
     if (!is_known && code == CORRAL_OK) {
@@ -209,6 +228,8 @@ static int create_ancestors(struct import *import, const char *path)
 int import_create_node(struct import *import, struct export_line *line)
 {
     struct import_node *node = MEM_NEW(struct import_node);
+    struct import_parent *as_parent =
+        import_parents_find(&import->parents, line->path);
     int status;
 
     *node = (struct import_node){
@@ -218,7 +239,10 @@ int import_create_node(struct import *import, struct export_line *line)
         .version = -1,
     };
     node->bytes = line->len + line->memory + strlen(node->path) + 256;
-    status = create_ancestors(import, node->path);
+    status = create_ancestors(import, node);
+    if (as_parent != NULL) {
+        as_parent->is_submitted = true;
+    }
     if (status == CORRAL_OK) {
         node->acl = import_choose_acl(import, node, &status);
     }

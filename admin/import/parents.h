@@ -35,6 +35,7 @@ struct import_parent {
      * the file. That counter may therefore have lost its high bits. */
     bool may_have_wrapped;
     bool in_transaction; /* True if an atomic import creates the znode. */
+    bool is_submitted;   /* True if its create precedes those of later lines. */
     bool unfinished; /* True if the znode was sent with ZK_ZNODE_UNFINISHED. */
     char path[];     /* Path as written in the file. */
 };

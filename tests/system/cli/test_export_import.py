@@ -307,6 +307,19 @@ def test_a_large_import_needs_few_transactions() -> None:
         equal(shop.json('getacl', '/a')[0]['acl'], PRIVATE)
 
 
+def test_the_whole_tree_is_imported_in_batches() -> None:
+    """The tree has many top-level znodes, whose children are few."""
+    tops = ['/%d' % i for i in range(1000)]
+    paths = tops + ['%s/%d' % (top, i) for top in tops for i in range(3)]
+    with corral() as server:
+        cli = Cli(server.hosts)
+        cli('import', stdin=file_of([{'path': path, 'data': ''}
+                                     for path in paths]))
+        first, last = (cli.json('stat', path)[0]['stat']['czxid']
+                       for path in (paths[0], paths[-1]))
+        equal(last - first, 1)
+
+
 def test_larger_values_do_not_cause_small_batches() -> None:
     """Each batch takes a round trip, like a whole window of requests."""
     with corral() as server:
