@@ -129,12 +129,13 @@ static bool check_reply(const struct step *step, int code, bool listing)
 }
 
 static void visit_znode(const struct step *step,
-                        const struct corral_result *content)
+                        const struct corral_result *content,
+                        const struct corral_stat *stat)
 {
     /* The reply to getZnode includes the ACL. */
-    const struct walk_node node = {step->path, content,
-                                   step->has_details ? content : step->acl,
-                                   step->has_details ? &step->details : NULL};
+    const struct walk_node node = {
+        step->path, content, step->has_details ? content : step->acl,
+        step->has_details ? &step->details : NULL, stat};
 
     step->walk->visit(step->walk->arg, &node);
 }
@@ -197,7 +198,7 @@ static void on_children(void *arg, const struct corral_result *result)
      * exists. */
     if ((walk->reads == WALK_PATHS || step->content != NULL) &&
         (listed || too_long || result->code == CORRAL_NO_AUTH)) {
-        visit_znode(step, step->content);
+        visit_znode(step, step->content, listed ? result->stat : NULL);
     }
     if (listed) {
         enqueue_children(step, result);
@@ -229,7 +230,7 @@ static void on_content(void *arg, const struct corral_result *result)
     if (ok && walk->list_leaves) {
         step->content = result_copy(result);
     } else if (ok) {
-        visit_znode(step, result);
+        visit_znode(step, result, result->stat);
         if (!walk->stopped && result->stat->children_count > 0) {
             request_children(step);
         }

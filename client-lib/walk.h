@@ -31,6 +31,7 @@ struct walk_node {
     const struct corral_result *acl;     /* only with WALK_DATA_AND_ACL */
     /* only with WALK_DATA_AND_ACL, and only if the server supports getZnode */
     const struct walk_details *details;
+    const struct corral_stat *stat; /* NULL if the znode could not be listed */
 };
 
 struct walk {

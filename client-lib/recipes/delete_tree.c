@@ -21,9 +21,10 @@
  *
  * On those servers, one such multi deletes a batch, which is a full window of
  * znodes of the same depth. Nothing is sent while a batch is outstanding, and
- * the znodes of a failed batch are deleted individually. A batch never contains
- * a znode together with a descendant, because history/deletion.c would mistake
- * that for an atomic deletion, and restore too little.
+ * the znodes of a failed batch are deleted individually. A batch contains
+ * neither a znode together with a descendant nor an ephemeral znode, because
+ * history/deletion.c would mistake that for an atomic deletion or for the work
+ * of a queue's consumer, and restore too little.
  */
 #include "client-lib/recipes/delete_tree.h"
 
@@ -73,6 +74,7 @@ struct deletion {
     size_t batched;     /* the znodes of the outstanding batch, or 0 */
     /* No batch is formed until `unsent` has fallen to this length. */
     size_t batch_from;
+    uint64_t ephemeral_depths; /* the depth_bit() of each ephemeral znode */
     bool must_resend;   /* a delete request failed with a transient error */
     bool unconditional; /* the servers cannot check the root's czxid */
     bool root_not_empty;
@@ -236,12 +238,21 @@ static void pause_deletion(struct deletion *job, int code, const char *path)
 
 /* ---- listing ------------------------------------------------------------- */
 
+static uint64_t depth_bit(size_t depth)
+{
+    return UINT64_C(1) << min_size(depth, 63);
+}
+
 static void add_path(void *arg, const struct walk_node *node)
 {
     struct deletion *job = arg;
 
     buf_append(&job->paths, slice_make(node->path, strlen(node->path) + 1));
     job->listed++;
+    if (node->stat != NULL && node->stat->ephemeral_owner != 0) {
+        job->ephemeral_depths |=
+            depth_bit(path_depth(slice_from_text(node->path)));
+    }
 }
 
 static void on_children_listed(void *arg, const char *path)
@@ -523,7 +534,8 @@ static bool send_batch(struct deletion *job)
         count++;
     }
     /* Smaller batches would need more round trips than individual deletes. */
-    if (count < job->options.window) {
+    if (count < job->options.window ||
+        (job->ephemeral_depths & depth_bit(depth)) != 0) {
         return false;
     }
     job->batched = count;

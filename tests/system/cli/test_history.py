@@ -495,6 +495,17 @@ def test_part_of_a_subtree_that_was_deleted_in_batches_is_restored() -> None:
         equal(nodes(zk, '/app/part'), before)
 
 
+def test_a_batch_of_deletes_is_not_mistaken_for_a_finished_item() -> None:
+    """A consumer also deletes an item and its lock in one transaction."""
+    with world() as (_, zk, cli, _):
+        item = zk.create('/app/q/item-', b'job', sequence=True, makepath=True)
+        zk.create('/app/q/lock', ephemeral=True)
+        create_many(zk, '/app/many', 10000, b'')
+        cli('deleteall', '/app')
+        cli('revert', '--deleted', '/app/q', '-y')
+        equal(zk.get(item)[0], b'job')
+
+
 def test_undo_of_a_deleteall_ignores_earlier_deletions() -> None:
     with world() as (_, zk, cli, _):
         zk.create('/app/queue/done', makepath=True)
