@@ -362,12 +362,21 @@ def test_batches_handle_concurrent_changes_and_errors() -> None:
     read_only = [make_acl('world', 'anyone', read=True)]
     top: str
     proxy: TooLarge
+
+    def replace() -> None:
+        """Is quick, because the client's request is delayed meanwhile."""
+        Cli(s.hosts)('deleteall', top)
+        request = s.zk.transaction()
+        for path in [top] + [top + '/' + name for name in wide(2000)]:
+            request.create(path)
+        request.commit()
+
     for change, code, deleted, failed, remains in (
             (lambda: s.zk.delete(top + '/1/7'), OK, 2001, None, False),
             (lambda: s.zk.create(top + '/1/7/new'), OK, 2003, None, False),
             (lambda: proxy.cut_after(0, 'up'), OK, 2002, None, False),
             (lambda: proxy.cut_after(0, 'down'), OK, 2, None, False),
-            (lambda: replace_tree(s, top, wide(2000)), OK, 0, None, True),
+            (replace, OK, 0, None, True),
             (lambda: s.zk.set_acls(top + '/1', read_only),
              NO_AUTH, 0, '/1/b', True)):
         top = create_tree(s, wide(2000))
