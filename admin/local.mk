@@ -25,6 +25,7 @@ admin_libadmin_a_SOURCES = \
 	admin/import/export_format.c admin/import/export_format.h \
 	admin/import/import.c admin/import/import.h \
 	admin/import/import_atomic.c \
+	admin/import/import_batch.c \
 	admin/import/import_fences.c \
 	admin/import/import_internal.h \
 	admin/import/import_memory.c \
@@ -32,6 +33,7 @@ admin_libadmin_a_SOURCES = \
 	admin/import/import_parents.c \
 	admin/import/import_servers.c \
 	admin/import/input.c admin/import/input.h \
+	admin/import/long_strings.c admin/import/long_strings.h \
 	admin/import/move.c admin/import/move.h \
 	admin/import/parents.c admin/import/parents.h \
 	admin/json.c admin/json.h \
