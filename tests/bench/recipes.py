@@ -95,7 +95,11 @@ SIZES = {'lock': [10, 2000], 'membership': [10, 2000], 'barrier': [10, 200],
          'queue': [1000, 100000, 1000000], 'workers': [1, 128]}
 UNITS = {'lock': ('handovers', 'contenders'), 'queue': ('cycles', 'items'),
          'membership': ('cycles', 'members'),
-         'barrier': ('members', 'members'), 'workers': ('items', 'workers')}
+         'barrier': ('members', 'members'), 'workers': ('items', 'workers'),
+         'drain': ('items', 'pending calls'),
+         'flow': ('items', 'producers and consumers')}
+# The workloads that start with a new queue, and whose requests are counted.
+CONSUMING = 'workers', 'drain', 'flow'
 # The number of workers and the duration of a job in the case with slow jobs.
 JOB_WORKERS, JOB_MS = 64, 100
 MANY_WORKERS = 128  # the number of workers for which the cost has a target
@@ -191,11 +195,12 @@ class Driver(processes.LineProcess):
         return rest.split()
 
 
-def cost_per_item(before: List[int], after: List[int]) -> List[float]:
+def cost_per_item(before: List[int], after: List[int],
+                  has_puts: bool) -> List[float]:
     """Returns the requests, watch events and bytes per item between two
     results of read_traffic()."""
     items, *totals = (last - first for first, last in zip(before, after))
-    totals[0] -= items  # Exclude the puts.
+    totals[0] -= items * has_puts  # Exclude the puts.
     return [total / items if items else math.nan for total in totals]
 
 
@@ -333,7 +338,7 @@ class Benchmark(contextlib.ExitStack):
         """Returns the path for a run and the number of the oldest item. A
         queue is filled only once, because each run restores its length. For
         the workers, the number is that of the next item to put."""
-        if case.recipe == 'workers':
+        if case.recipe in CONSUMING:
             path = self.new_path(case)
             fill_queue(self.ensembles[case.client], path, case.length,
                        case.client)
@@ -372,13 +377,14 @@ class Benchmark(contextlib.ExitStack):
         first_ms = (time.monotonic() - began) * 1000
         driver.expect('start')
         before = cpu()
-        traffic = (read_traffic(ensemble, path) if case.recipe == 'workers'
+        traffic = (read_traffic(ensemble, path) if case.recipe in CONSUMING
                    else [])
         count, elapsed_s = map(float, driver.expect('stop'))
         after = cpu()
         cost = []
         if traffic:
-            cost = cost_per_item(traffic, read_traffic(ensemble, path))
+            cost = cost_per_item(traffic, read_traffic(ensemble, path),
+                                 case.recipe != 'drain')
             driver.send('end')
         total = int(driver.expect('done')[0])
         if case.recipe == 'queue':

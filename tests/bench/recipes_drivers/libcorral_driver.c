@@ -1,5 +1,6 @@
-/* Runs the workloads of tests/bench/recipes.py with libcorral. That script
- * describes the workloads and the commands on the standard input.
+/* Runs the workloads of tests/bench/recipes.py and recipes_against.py with
+ * libcorral. Those scripts describe the workloads, and recipes.py describes the
+ * commands on the standard input.
  *
  * Usage: recipes-driver HOST:PORT... */
 #include <corral/recipes.h>
@@ -17,7 +18,7 @@ enum {
     ITEM_SIZE = 100,
     PRIORITY = 100,
     PATH_SIZE = 128,
-    ITEMS_MAX = 1 << 24 /* limits the item numbers of the workers workload */
+    ITEMS_MAX = 1 << 24 /* limits the numbers of the items in one run */
 };
 
 /* The state of one command, which all of its threads share. */
@@ -36,9 +37,11 @@ struct run {
 
     pthread_mutex_t mutex;
     atomic_long next_item;
-    struct corral_queue **queues; /* one handle for each worker */
-    bool *finished;               /* indexed by item number */
+    struct corral_queue **queues; /* one handle for each session */
+    atomic_bool *finished;        /* indexed by item number */
     atomic_bool dismissed;
+    sem_t capacity; /* the number of items that the producers may add */
+    sem_t drained;
 
     atomic_int holders;
     atomic_long entering, leaving;
@@ -243,6 +246,38 @@ static void run_queue(struct run *run)
     corral_queue_destroy(queue);
 }
 
+static void put_next_item(struct run *run, struct corral_queue *queue)
+{
+    char text[ITEM_SIZE + 1];
+
+    format_item(text, run->next_item++);
+    must(corral_queue_put_wait(queue, text, ITEM_SIZE, PRIORITY), "put");
+}
+
+/* Records an item that the caller is about to finish. */
+static void record_item(struct run *run, const struct corral_item *item)
+{
+    char text[ITEM_SIZE + 1] = "";
+    long number;
+
+    memcpy(text, corral_item_data(item, NULL), ITEM_SIZE);
+    number = atol(text);
+    must_have(number < ITEMS_MAX, "record an item");
+    verify(!atomic_exchange(&run->finished[number], true),
+           "an item was finished twice");
+}
+
+static void finish_item(struct run *run, struct corral_item *item)
+{
+    record_item(run, item);
+    must(corral_item_finish_wait(item), "finish");
+    pthread_mutex_lock(&run->mutex);
+    if (!run->stopped) {
+        count_operation(run);
+    }
+    pthread_mutex_unlock(&run->mutex);
+}
+
 static void *process_items(void *arg)
 {
     const struct worker *worker = arg;
@@ -250,32 +285,18 @@ static void *process_items(void *arg)
     struct corral_queue *queue = run->queues[worker->index];
 
     while (!run->dismissed) {
-        char text[ITEM_SIZE + 1];
         struct corral_item *item;
         double job_end, left;
-        long number;
 
         /* A timeout is an error, because the queue is never empty. */
         must(corral_queue_take_wait(queue, 2000, &item), "take");
         job_end = now_s() + run->job_ms / 1e3;
-        memcpy(text, corral_item_data(item, NULL), ITEM_SIZE);
-        text[ITEM_SIZE] = '\0';
-        number = atol(text);
-        must_have(number < ITEMS_MAX, "record an item");
-        format_item(text, run->next_item++);
-        must(corral_queue_put_wait(queue, text, ITEM_SIZE, PRIORITY), "put");
+        put_next_item(run, queue);
         left = job_end - now_s();
         if (left > 0) {
             usleep((useconds_t)(left * 1e6));
         }
-        must(corral_item_finish_wait(item), "finish");
-        pthread_mutex_lock(&run->mutex);
-        verify(!run->finished[number], "an item was finished twice");
-        run->finished[number] = true;
-        if (!run->stopped) {
-            count_operation(run);
-        }
-        pthread_mutex_unlock(&run->mutex);
+        finish_item(run, item);
     }
     return NULL;
 }
@@ -295,31 +316,141 @@ static struct corral_queue *open_queue(struct corral *session, const char *path)
     return queue;
 }
 
-static void run_workers(struct run *run)
+static void open_queues(struct run *run)
 {
-    struct worker *workers;
-
-    run->phase_min = 2L * run->size;
-    run->next_item = run->first_item;
-    run->finished = calloc(ITEMS_MAX, sizeof(bool));
-    run->queues = calloc((size_t)run->size, sizeof(struct corral_queue *));
+    run->finished = calloc(ITEMS_MAX, sizeof(atomic_bool));
+    run->queues =
+        calloc((size_t)run->sessions_count, sizeof(struct corral_queue *));
     must_have(run->finished != NULL && run->queues != NULL,
               "allocate the workers' state");
     pthread_mutex_init(&run->mutex, NULL);
-    for (int i = 0; i < run->size; i++) {
+    for (int i = 0; i < run->sessions_count; i++) {
         run->queues[i] = open_queue(run->sessions[i], run->path);
     }
-    wait_for_go();
-    workers = start_workers(run, process_items);
-    wait_for_line();
-    run->dismissed = true;
-    join_workers(run, workers);
-    for (int i = 0; i < run->size; i++) {
+}
+
+static void close_queues(struct run *run)
+{
+    for (int i = 0; i < run->sessions_count; i++) {
         corral_queue_destroy(run->queues[i]);
     }
     pthread_mutex_destroy(&run->mutex);
     free(run->queues);
     free(run->finished);
+}
+
+static void run_workers(struct run *run, void *(*work)(void *))
+{
+    struct worker *workers;
+
+    run->phase_min = 2L * run->size;
+    run->next_item = run->first_item;
+    open_queues(run);
+    wait_for_go();
+    workers = start_workers(run, work);
+    wait_for_line();
+    run->dismissed = true;
+    join_workers(run, workers);
+    close_queues(run);
+}
+
+static void *produce_or_consume(void *arg)
+{
+    const struct worker *worker = arg;
+    struct run *run = worker->run;
+    struct corral_queue *queue =
+        run->queues[worker->index % run->sessions_count];
+    bool produces = worker->index % 2 == 0;
+
+    while (!run->dismissed) {
+        struct corral_item *item;
+        int code;
+
+        if (produces) {
+            sem_wait(&run->capacity);
+            put_next_item(run, queue);
+            continue;
+        }
+        code = corral_queue_take_wait(queue, 2000, &item);
+        if (code != CORRAL_OPERATION_TIMEOUT) {
+            must(code, "take");
+            finish_item(run, item);
+            sem_post(&run->capacity);
+        }
+    }
+    sem_post(&run->capacity); /* Wake a producer, so that it also stops. */
+    return NULL;
+}
+
+static void run_flow(struct run *run)
+{
+    run->size *= 2;
+    sem_init(&run->capacity, 0, (unsigned)run->size);
+    run_workers(run, produce_or_consume);
+}
+
+/* One handle of the drain workload. */
+struct drain {
+    struct run *run;
+    struct corral_queue *queue;
+};
+
+static void take_next(struct drain *drain);
+
+static void on_finished(void *arg, int code)
+{
+    struct drain *drain = arg;
+    struct run *run = drain->run;
+
+    must(code, "finish");
+    take_next(drain);
+    pthread_mutex_lock(&run->mutex);
+    if (++run->total == run->first_item) {
+        sem_post(&run->drained);
+    }
+    pthread_mutex_unlock(&run->mutex);
+}
+
+static void on_taken(void *arg, int code, struct corral_item *item)
+{
+    struct drain *drain = arg;
+
+    must(code, "take");
+    record_item(drain->run, item);
+    must(corral_item_finish(item, on_finished, drain), "finish");
+}
+
+static void take_next(struct drain *drain)
+{
+    if (drain->run->next_item++ < drain->run->first_item) {
+        must(corral_queue_take(drain->queue, CORRAL_WAIT_FOREVER, on_taken,
+                               drain),
+             "take");
+    }
+}
+
+static void run_drain(struct run *run)
+{
+    struct drain *drains = calloc((size_t)run->sessions_count, sizeof(*drains));
+
+    must_have(drains != NULL, "allocate the consumers");
+    sem_init(&run->drained, 0, 0);
+    open_queues(run);
+    for (int i = 0; i < run->sessions_count; i++) {
+        drains[i] = (struct drain){run, run->queues[i]};
+    }
+    wait_for_go();
+    say("first\nstart");
+    run->started_at = now_s();
+    for (int i = 0; i < run->size; i++) {
+        take_next(&drains[i % run->sessions_count]);
+    }
+    sem_wait(&run->drained);
+    printf("stop %ld %f\n", run->total, now_s() - run->started_at);
+    fflush(stdout);
+    wait_for_line();
+    close_queues(run);
+    free(drains);
 }
 
 static void observe(void *arg, enum corral_member_change change,
@@ -450,7 +581,11 @@ static void run_command(struct run *run, char **hosts, int hosts_count)
     } else if (strcmp(run->recipe, "queue") == 0) {
         run_queue(run);
     } else if (strcmp(run->recipe, "workers") == 0) {
-        run_workers(run);
+        run_workers(run, process_items);
+    } else if (strcmp(run->recipe, "flow") == 0) {
+        run_flow(run);
+    } else if (strcmp(run->recipe, "drain") == 0) {
+        run_drain(run);
     } else if (strcmp(run->recipe, "membership") == 0) {
         run_membership(run);
     } else if (strcmp(run->recipe, "barrier") == 0) {
