@@ -64,6 +64,7 @@ recipes_sources = \
 	client-lib/recipes/queue/queue_item.c \
 	client-lib/recipes/queue/queue_item.h \
 	client-lib/recipes/queue/queue_item_api.c \
+	client-lib/recipes/queue/queue_item_finish.c \
 	client-lib/recipes/queue/queue_item_query.c \
 	client-lib/recipes/queue/queue_item_return.c \
 	client-lib/recipes/queue/queue_order.c \

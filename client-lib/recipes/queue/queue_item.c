@@ -57,8 +57,7 @@ void queue_item_mark_unsettled(struct corral_item *item)
     item->unsettled = true;
 }
 
-/* Destroys an item that has no lock znode. The caller must hold a reference. */
-static void destroy_item(struct corral_item *item, int code)
+void queue_item_destroy(struct corral_item *item, int code)
 {
     stop_item(item);
     recipe_destroy(item);
@@ -74,7 +73,7 @@ static void on_unlocked(void *arg, int code)
 
     item->unlocking = false;
     if (item->step == ITEM_RELEASE) {
-        destroy_item(item, code);
+        queue_item_destroy(item, code);
     }
     recipe_unref(&item->recipe);
 }
@@ -120,7 +119,7 @@ static void abandon_unreadable(struct corral_item *item, int code)
     bool skips = queue_skip_unreadable(item, code);
 
     (item->locked ? queue_item_abandon
-                  : destroy_item)(item, skips ? CORRAL_NO_NODE : code);
+                  : queue_item_destroy)(item, skips ? CORRAL_NO_NODE : code);
     if (skips) {
         queue_report_failed_item(item, code);
     }
@@ -135,7 +134,7 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     return corral_get(item->recipe.client, item->path, NULL, done, done_arg);
 }
 
-static int send_check(void *arg, corral_done_fn *done, void *done_arg)
+int queue_item_send_exists(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct corral_item *item = arg;
 
@@ -268,7 +267,7 @@ static void on_refused_entry(void *item, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         reason_set(REASON_NO_SPACE);
     }
-    destroy_item(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
+    queue_item_destroy(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
                                                  : result->code);
 }
 
@@ -294,7 +293,7 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
         queue_item_advance(item);
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         retry_stop(&item->reading);
-        retry_start(&item->reading, &item->recipe, send_check, on_refused_entry,
+        retry_start(&item->reading, &item->recipe, queue_item_send_exists, on_refused_entry,
                     item);
     } else if (outcome == WRITE_UNCERTAIN && !recipe_session_ended(code)) {
         queue_item_abandon(item, code);
@@ -305,7 +304,7 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
         item->lock_result.no_parent = code == CORRAL_NO_NODE &&
                                       result->parts_count > 0 &&
                                       result->parts[0].code == CORRAL_OK;
-        destroy_item(item, code);
+        queue_item_destroy(item, code);
     }
 }
 
@@ -385,7 +384,7 @@ static void continue_take(struct corral_item *item)
     } else if (item->step == ITEM_FIND) {
         start_locking(item);
     } else if (!item->locked) {
-        destroy_item(item, CORRAL_NODE_EXISTS);
+        queue_item_destroy(item, CORRAL_NODE_EXISTS);
     } else if (item->entry == NULL) {
         queue_item_read_entry(item);
     } else if (item->entry->code != CORRAL_OK) {
@@ -393,80 +392,6 @@ static void continue_take(struct corral_item *item)
     } else if (!recipe_session_is_lost(item->recipe.client)) {
         /* Otherwise, the take continues when the session is confirmed. */
         count_and_deliver(item);
-    }
-}
-
-/* ---- finishing ----------------------------------------------------------- */
-
-/* If the lock znode is gone, the multi first creates that znode, which proves
- * that no other client holds the item. */
-static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct corral_item *item = arg;
-    struct corral_op ops[1 + QUEUE_FINISH_OPS] = {
-        {.type = CORRAL_OP_CREATE,
-         .path = item->lock_node,
-         .data = "",
-         .create.kind = CORRAL_EPHEMERAL}};
-    size_t first = item->locked ? 1 : 0;
-    int code = queue_item_check_verified(item);
-
-    queue_item_make_finish_ops(item, ops + 1);
-    return code != CORRAL_OK
-               ? code
-               : corral_multi(item->recipe.client, ops + first,
-                              1 + QUEUE_FINISH_OPS - first, done, done_arg);
-}
-
-static void on_finish_reply(void *arg, enum write_outcome outcome,
-                            const struct corral_result *result)
-{
-    struct corral_item *item = arg;
-    int code = result->code;
-
-    if (outcome == WRITE_INTERRUPTED) {
-        queue_item_verify_lock(item);
-    } else if (code == CORRAL_SESSION_EXPIRED) {
-        destroy_item(item, recipe_set_lost_error(code));
-    } else if (code == CORRAL_OK || recipe_session_ended(code)) {
-        destroy_item(item, code);
-    } else {
-        bool lost = code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION ||
-                    code == CORRAL_NODE_EXISTS;
-
-        atomic_store(&item->unverified, true);
-        queue_item_abandon(item,
-                           lost ? recipe_set_lost_error(CORRAL_NO_NODE) : code);
-    }
-}
-
-/* Handles the check of a lost item's entry. If a finish was interrupted, a
- * missing entry means that the finish succeeded. */
-static void on_lost_entry(void *arg, const struct corral_result *result)
-{
-    struct corral_item *item = arg;
-    bool gone = queue_item_is_entry_gone(item, result);
-
-    if (gone && item->writer.in_doubt) {
-        queue_item_abandon(item, CORRAL_OK);
-    } else if (!gone && result->code != CORRAL_OK) {
-        queue_item_abandon(item, result->code);
-    } else if (gone || item->session_ended) {
-        queue_item_abandon(item, recipe_set_lost_error(CORRAL_NO_NODE));
-    } else {
-        retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
-                    item);
-    }
-}
-
-static void continue_finish(struct corral_item *item)
-{
-    if (item->loss == CORRAL_OK) {
-        retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
-                    item);
-    } else {
-        retry_start(&item->reading, &item->recipe, send_check, on_lost_entry,
-                    item);
     }
 }
 
@@ -481,7 +406,7 @@ void queue_item_advance(struct corral_item *item)
     if (item->step == ITEM_FIND || item->step == ITEM_READ) {
         continue_take(item);
     } else if (item->step == ITEM_FINISH) {
-        continue_finish(item);
+        queue_item_continue_finish(item);
     } else if (item->step == ITEM_RECORD) {
         queue_item_continue_record(item);
     } else if (item->step == ITEM_MOVE ||
@@ -538,9 +463,9 @@ static void handle_ended_session(struct corral_item *item, int code)
     if (item->step == ITEM_HELD || item->step == ITEM_RELEASE) {
         stop_item(item);
     } else if (item->take != NULL) {
-        destroy_item(item, CORRAL_NO_NODE);
+        queue_item_destroy(item, CORRAL_NO_NODE);
     } else {
-        destroy_item(item, code == CORRAL_SESSION_EXPIRED
+        queue_item_destroy(item, code == CORRAL_SESSION_EXPIRED
                                ? recipe_set_lost_error(code)
                                : code);
     }

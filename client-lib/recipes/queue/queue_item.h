@@ -83,11 +83,17 @@ void queue_item_notify(struct corral_item *item, int code);
 /* Makes the queue's takes wait until the item has been destroyed. */
 void queue_item_mark_unsettled(struct corral_item *item);
 
+/* Destroys an item that has no lock znode. The caller must hold a reference. */
+void queue_item_destroy(struct corral_item *item, int code);
+
 /* Deletes the lock znode if the item has one, and then destroys the item. */
 void queue_item_discard(struct corral_item *item);
 
 /* Completes the pending call, and discards the item in the background. */
 void queue_item_abandon(struct corral_item *item, int code);
+
+/* Reads the stat of the item's entry. This function is a retry_send_fn. */
+int queue_item_send_exists(void *arg, corral_done_fn *done, void *done_arg);
 
 /* Frees item->entry, so that the current step reads the entry again. */
 void queue_item_forget_entry(struct corral_item *item);
@@ -105,6 +111,11 @@ void queue_item_verify_lock(struct corral_item *item);
 
 /* Continues the current step, unless the step is waiting for a reply. */
 void queue_item_advance(struct corral_item *item);
+
+/* ---- queue_item_finish.c ------------------------------------------------- */
+
+/* Deletes the entry, unless another client holds the item. */
+void queue_item_continue_finish(struct corral_item *item);
 
 /* ---- queue_item_return.c ------------------------------------------------- */
 
