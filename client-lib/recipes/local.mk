@@ -61,6 +61,8 @@ recipes_sources = \
 	client-lib/recipes/queue/queue_attempts.h \
 	client-lib/recipes/queue/queue_backoff.c \
 	client-lib/recipes/queue/queue_backoff.h \
+	client-lib/recipes/queue/queue_batch.c \
+	client-lib/recipes/queue/queue_batch.h \
 	client-lib/recipes/queue/queue_item.c \
 	client-lib/recipes/queue/queue_item.h \
 	client-lib/recipes/queue/queue_item_api.c \

@@ -30,6 +30,7 @@ struct queue_take {
     struct corral_queue *queue;
     struct corral_item *item; /* the item being locked for this call, or NULL */
     struct queue_ticket *ticket; /* the ticket used to lock item, or NULL */
+    bool is_waiting;             /* the call is in takes_waiting */
     bool needs_refresh; /* no refresh has started since it began to wait */
     bool last_attempt;  /* wait_ms has elapsed */
     bool blocking;      /* corral_interrupt() applies to the call */
@@ -51,6 +52,13 @@ struct queue_lock_result {
     int ticket_code;
 };
 
+/* What a handle has learned about the size of its batches (queue_batch.h), in
+ * estimated bytes. */
+struct queue_batch_sizes {
+    size_t accepted; /* the largest batch that has succeeded */
+    size_t limit;    /* 0 unless a batch may have been too large */
+};
+
 struct corral_queue {
     struct recipe recipe;
     char *path, *entries, *taken, *puts, *waiting_path;
@@ -65,6 +73,13 @@ struct corral_queue {
                                const struct queue_lock_result *result);
     void (*restart_takes)(struct corral_queue *queue);
     struct list takes_waiting, takes_locking, takes_done;
+    size_t waiting_count;    /* the length of takes_waiting */
+    atomic_int posted_takes; /* the calls that are not in a list yet */
+    /* The items whose finish has been called but has not started. Protected by
+     * recipe_lock(). */
+    struct corral_item **finishing;
+    size_t finishing_count, finishing_capacity;
+    struct queue_batch_sizes batch_sizes;
     struct recipe_timer take_due, take_poll;
     struct queue_view view;
     bool stale; /* the waiting takes need another refresh of the view */
@@ -137,10 +152,14 @@ void queue_fail_pending_takes(struct corral_queue *queue, int code);
 void queue_consumer_shutdown(struct corral_queue *queue);
 void queue_consumer_deinit(struct corral_queue *queue);
 
-/* Tries to lock the named entry for take, and reports the outcome to
- * queue->handle_lock_result. The multi that creates the lock also deletes
+/* Sets take->item to a new item for the named entry, which the caller must pass
+ * to queue_items_try_lock(). */
+void queue_item_create(struct queue_take *take, const char *name);
+
+/* Tries to lock new items, and reports each outcome to
+ * queue->handle_lock_result. The multi that creates a lock also deletes
  * take->ticket, if there is one. */
-void queue_item_try_lock(struct queue_take *take, const char *name);
+void queue_items_try_lock(struct corral_item *const *items, size_t count);
 
 /* Returns true if the client is connected, and has verified on this connection
  * that the item's lock znode is its own. A successor's lock znode has the same

@@ -15,6 +15,7 @@
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/queue/queue_attempts.h"
 #include "client-lib/recipes/queue/queue_backoff.h"
+#include "client-lib/recipes/queue/queue_batch.h"
 
 /* The time after which a held item watches its entry, so that short jobs do not
  * pay for the watch. */
@@ -26,6 +27,7 @@ static void stop_item(void *recipe)
 {
     struct corral_item *item = recipe;
 
+    item->batch = NULL;
     retry_stop(&item->writer.pending);
     retry_stop(&item->reading);
     recipe_unwatch(&item->lock_watch);
@@ -233,20 +235,28 @@ static bool uses_ticket(const struct corral_item *item)
     return item->ticket != NULL && item->lock_result.ticket_code == CORRAL_OK;
 }
 
+static size_t make_lock_ops(struct corral_item *item,
+                            struct corral_op ops[QUEUE_ITEM_OPS_MAX])
+{
+    ops[0] = (struct corral_op){
+        .type = CORRAL_OP_CHECK, .path = item->path, .version = -1};
+    ops[1] = (struct corral_op){.type = CORRAL_OP_CREATE,
+                                .path = item->lock_node,
+                                .data = item->id,
+                                .len = RECIPE_ID_SIZE - 1,
+                                .create.kind = CORRAL_EPHEMERAL};
+    ops[2] = (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = item->ticket, .version = -1};
+    return uses_ticket(item) ? 3 : 2;
+}
+
 static int send_lock(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_item *item = arg;
-    struct corral_op ops[] = {
-        {.type = CORRAL_OP_CHECK, .path = item->path, .version = -1},
-        {.type = CORRAL_OP_CREATE,
-         .path = item->lock_node,
-         .data = item->id,
-         .len = RECIPE_ID_SIZE - 1,
-         .create.kind = CORRAL_EPHEMERAL},
-        {.type = CORRAL_OP_DELETE, .path = item->ticket, .version = -1}};
+    struct corral_op ops[QUEUE_ITEM_OPS_MAX];
+    size_t count = make_lock_ops(item, ops);
 
-    return corral_multi(item->recipe.client, ops, uses_ticket(item) ? 3 : 2,
-                        done, done_arg);
+    return corral_multi(item->recipe.client, ops, count, done, done_arg);
 }
 
 /* Returns true if the multi may succeed without the deletion of the ticket.
@@ -268,7 +278,7 @@ static void on_refused_entry(void *item, const struct corral_result *result)
         reason_set(REASON_NO_SPACE);
     }
     queue_item_destroy(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
-                                                 : result->code);
+                                                       : result->code);
 }
 
 static void on_lock_reply(void *arg, enum write_outcome outcome,
@@ -293,8 +303,8 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
         queue_item_advance(item);
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         retry_stop(&item->reading);
-        retry_start(&item->reading, &item->recipe, queue_item_send_exists, on_refused_entry,
-                    item);
+        retry_start(&item->reading, &item->recipe, queue_item_send_exists,
+                    on_refused_entry, item);
     } else if (outcome == WRITE_UNCERTAIN && !recipe_session_ended(code)) {
         queue_item_abandon(item, code);
     } else if (result->parts_count > 0 &&
@@ -314,7 +324,22 @@ static void start_locking(struct corral_item *item)
     atomic_store(&item->loss, CORRAL_OK);
     recipe_unwatch(&item->lock_watch);
     retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply, item);
+    /* Only a read that follows the lock is valid. */
+    retry_stop(&item->reading);
     queue_item_read_entry(item);
+}
+
+void queue_items_try_lock(struct corral_item *const *items, size_t count)
+{
+    static const struct queue_batch_type type = {make_lock_ops, on_lock_reply,
+                                                 start_locking};
+
+    queue_batch_write(&type, items, count);
+    for (size_t i = 0; i < count; i++) {
+        if (items[i]->batch != NULL) {
+            queue_item_read_entry(items[i]);
+        }
+    }
 }
 
 /* ---- delivering ---------------------------------------------------------- */
@@ -399,8 +424,8 @@ static void continue_take(struct corral_item *item)
 
 void queue_item_advance(struct corral_item *item)
 {
-    if (item->writer.pending != NULL || item->reading != NULL ||
-        item->unverified) {
+    if (item->writer.pending != NULL || item->batch != NULL ||
+        item->reading != NULL || item->unverified) {
         return;
     }
     if (item->step == ITEM_FIND || item->step == ITEM_READ) {
@@ -429,10 +454,10 @@ static void on_timer(void *recipe)
     }
 }
 
-/* Handles the LOST state. An item that has not been delivered is unaffected,
- * because nobody relies on its lock yet. A held item keeps its lock znode, so
- * that its job is not repeated if the session survives. */
-static void handle_lost_session(struct corral_item *item)
+/* An item that has not been delivered is unaffected, because nobody relies on
+ * its lock yet. A held item keeps its lock znode, so that its job is not
+ * repeated if the session survives. */
+void queue_item_handle_lost_session(struct corral_item *item)
 {
     if (item->step == ITEM_HELD) {
         if (item->loss == CORRAL_OK) {
@@ -466,8 +491,8 @@ static void handle_ended_session(struct corral_item *item, int code)
         queue_item_destroy(item, CORRAL_NO_NODE);
     } else {
         queue_item_destroy(item, code == CORRAL_SESSION_EXPIRED
-                               ? recipe_set_lost_error(code)
-                               : code);
+                                     ? recipe_set_lost_error(code)
+                                     : code);
     }
 }
 
@@ -491,7 +516,7 @@ static void on_session_state(void *recipe, enum corral_state state)
         queue_item_verify_lock(item);
     }
     if (state == CORRAL_STATE_LOST) {
-        handle_lost_session(item);
+        queue_item_handle_lost_session(item);
     }
 }
 
@@ -530,7 +555,7 @@ static void item_free(void *recipe)
     mem_free(item);
 }
 
-void queue_item_try_lock(struct queue_take *take, const char *name)
+void queue_item_create(struct queue_take *take, const char *name)
 {
     static const struct recipe_type type = {.state = on_session_state,
                                             .expired = on_session_expired,
@@ -553,7 +578,6 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
     recipe_generate_id(item->id);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;
-    start_locking(item);
 }
 
 void queue_item_detach(struct corral_item *item)
@@ -572,23 +596,6 @@ void queue_item_resume(struct corral_item *item)
 }
 
 /* ---- calls from the application ------------------------------------------ */
-
-static void handle_item_finish(void *arg)
-{
-    struct corral_item *item = arg;
-
-    if (item->session_ended) {
-        queue_item_abandon(item, recipe_set_lost_error(item->loss));
-        return;
-    }
-    recipe_unwatch(&item->entry_watch);
-    queue_item_reset_writer(item);
-    item->step = ITEM_FINISH;
-    queue_item_advance(item);
-    if (recipe_session_is_lost(item->recipe.client)) {
-        handle_lost_session(item);
-    }
-}
 
 static void handle_item_return(void *arg)
 {
@@ -611,7 +618,7 @@ static void handle_item_return(void *arg)
         queue_item_put_back(item);
     }
     if (recipe_session_is_lost(item->recipe.client)) {
-        handle_lost_session(item);
+        queue_item_handle_lost_session(item);
     }
 }
 
@@ -626,9 +633,10 @@ int queue_item_dispose(struct corral_item *item, enum item_disposal disposal,
     item->disposal = disposal;
     item->done = done;
     item->arg = arg;
-    recipe_post_call(&item->recipe,
-                     disposal == DISPOSE_FINISH ? handle_item_finish
-                                                : handle_item_return,
-                     item);
+    if (disposal == DISPOSE_FINISH) {
+        queue_item_post_finish(item);
+    } else {
+        recipe_post_call(&item->recipe, handle_item_return, item);
+    }
     return CORRAL_OK;
 }

@@ -33,6 +33,7 @@ struct corral_item {
     char id[RECIPE_ID_SIZE]; /* the unique ID stored in the lock znode */
     enum item_step step;
     struct retry_writer writer;
+    struct queue_batch *batch; /* contains the pending write, or NULL */
     struct retry *reading;
     struct recipe_timer timer;   /* starts entry_watch, or ends a delay */
     struct corral_result *entry; /* the result of reading the entry, or NULL */
@@ -112,7 +113,14 @@ void queue_item_verify_lock(struct corral_item *item);
 /* Continues the current step, unless the step is waiting for a reply. */
 void queue_item_advance(struct corral_item *item);
 
+/* Handles the LOST state. */
+void queue_item_handle_lost_session(struct corral_item *item);
+
 /* ---- queue_item_finish.c ------------------------------------------------- */
+
+/* Schedules the finish of an item, together with the handle's other finishes
+ * that have not started. Thread-safe. */
+void queue_item_post_finish(struct corral_item *item);
 
 /* Deletes the entry, unless another client holds the item. */
 void queue_item_continue_finish(struct corral_item *item);

@@ -1,5 +1,6 @@
 /* Finishes items, by deleting their entries and their lock znodes. */
-#include "client-lib/recipes/queue/queue_item.h"
+#include "base/mem.h"
+#include "client-lib/recipes/queue/queue_batch.h"
 
 /* If the lock znode is gone, the multi first creates that znode, which proves
  * that no other client holds the item. */
@@ -68,7 +69,87 @@ void queue_item_continue_finish(struct corral_item *item)
         retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
                     item);
     } else {
-        retry_start(&item->reading, &item->recipe, queue_item_send_exists, on_lost_entry,
-                    item);
+        retry_start(&item->reading, &item->recipe, queue_item_send_exists,
+                    on_lost_entry, item);
     }
+}
+
+/* ---- starting ------------------------------------------------------------ */
+
+static size_t make_batch_ops(struct corral_item *item,
+                             struct corral_op ops[QUEUE_ITEM_OPS_MAX])
+{
+    queue_item_make_finish_ops(item, ops);
+    return QUEUE_FINISH_OPS;
+}
+
+static void enter_finish_step(struct corral_item *item)
+{
+    recipe_unwatch(&item->entry_watch);
+    queue_item_reset_writer(item);
+    item->step = ITEM_FINISH;
+}
+
+/* Starts a finish that cannot simply delete the znodes. */
+static void finish_doubtful_item(struct corral_item *item)
+{
+    recipe_ref(&item->recipe);
+    if (item->session_ended) {
+        queue_item_abandon(item, recipe_set_lost_error(item->loss));
+    } else {
+        enter_finish_step(item);
+        queue_item_advance(item);
+        if (recipe_session_is_lost(item->recipe.client)) {
+            queue_item_handle_lost_session(item);
+        }
+    }
+    recipe_unref(&item->recipe);
+}
+
+static void start_finishes(void *arg)
+{
+    static const struct queue_batch_type type = {
+        make_batch_ops, on_finish_reply, queue_item_advance};
+    struct corral_queue *queue = arg;
+    struct corral_item **items;
+    size_t count, batched = 0;
+
+    recipe_lock(&queue->recipe);
+    items = queue->finishing;
+    count = queue->finishing_count;
+    queue->finishing = NULL;
+    queue->finishing_count = queue->finishing_capacity = 0;
+    recipe_unlock(&queue->recipe);
+    /* Handle the doubtful items last, because they can run callbacks. */
+    for (size_t i = 0; i < count; i++) {
+        struct corral_item *item = items[i];
+
+        if (item->loss == CORRAL_OK && queue_item_is_verified(item)) {
+            enter_finish_step(item);
+            items[i] = items[batched];
+            items[batched++] = item;
+        }
+    }
+    queue_batch_write(&type, items, batched);
+    for (size_t i = batched; i < count; i++) {
+        finish_doubtful_item(items[i]);
+    }
+    mem_free(items);
+}
+
+void queue_item_post_finish(struct corral_item *item)
+{
+    struct corral_queue *queue = item->queue;
+
+    /* The client's thread can free the item as soon as the lock is released. */
+    recipe_lock(recipe_ref(&queue->recipe));
+    if (queue->finishing_count == 0) {
+        corral_post(queue->recipe.client, 0, start_finishes, queue);
+    }
+    queue->finishing =
+        mem_grow(queue->finishing, &queue->finishing_capacity,
+                 queue->finishing_count + 1, sizeof(struct corral_item *));
+    queue->finishing[queue->finishing_count++] = item;
+    recipe_unlock(&queue->recipe);
+    recipe_unref(&queue->recipe);
 }

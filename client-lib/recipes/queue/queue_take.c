@@ -3,7 +3,8 @@
  * The takes of one handle are served in order, and several can be in progress
  * at once. A take is served only by a refresh of the view (queue_view.h) that
  * started after the call, so that it sees the items that other clients have put
- * or returned before the call. Concurrent takes share one refresh.
+ * or returned before the call. Concurrent takes share one refresh, and lock
+ * their entries in batches (queue_batch.h).
  *
  * A consumer without competition locks the first free entry. Once it has lost a
  * race or has to wait, it uses tickets (queue_tickets.h). Only the consumer
@@ -30,18 +31,27 @@ enum {
     /* The number of takes for which a handle uses tickets after it has met
      * another consumer. */
     CONTENDED_TAKES = 8,
+    /* The number of takes that one refresh serves, which is small enough for
+       the refresh to read only the front of the queue. */
+    TAKES_PER_REFRESH = 512,
     /* The time for which a take waits for a reply after its deadline. */
     LAST_REPLY_MS = 2000
 };
 
-static size_t count_waiting_takes(const struct corral_queue *queue)
+/* Removes a take from its list. */
+static void unlink_take(struct queue_take *take)
 {
-    size_t count = 0;
+    take->queue->waiting_count -= take->is_waiting;
+    take->is_waiting = false;
+    list_remove(&take->link);
+}
 
-    LIST_EACH (&queue->takes_waiting, at, after) {
-        count++;
-    }
-    return count;
+/* Adds an unlinked take to takes_waiting, in front of `next`. */
+static void link_waiting_take(struct queue_take *take, struct list *next)
+{
+    take->queue->waiting_count++;
+    take->is_waiting = true;
+    list_push_back(next, &take->link);
 }
 
 /* Moves a take to takes_done with the result code. On failure, detaches any
@@ -50,7 +60,7 @@ static void mark_take_done(struct queue_take *take, int code)
 {
     take->queue->contended_takes -= take->queue->contended_takes > 0;
     take->code = code;
-    list_remove(&take->link);
+    unlink_take(take);
     list_push_back(&take->queue->takes_done, &take->link);
     if (take->item != NULL && code != CORRAL_OK) {
         queue_item_detach(take->item);
@@ -95,6 +105,9 @@ static bool must_overtake(const struct corral_queue *queue, size_t free_count)
     size_t index = 0, ahead = 0;
 
     LIST_EACH (&queue->takes_waiting, at, after) {
+        if (index == TAKES_PER_REFRESH && index <= free_count) {
+            break; /* The next refresh serves the remaining takes. */
+        }
         if (ticket != NULL) {
             ahead = has_current_rank(ticket) ? ticket->ahead : free_count;
             ticket = queue_tickets_next(&queue->tickets, ticket);
@@ -108,16 +121,16 @@ static bool must_overtake(const struct corral_queue *queue, size_t free_count)
     return false;
 }
 
-static void start_locking(struct queue_take *take, const char *name,
-                          struct queue_ticket *ticket)
+static void assign_entry(struct queue_take *take, const char *name,
+                         struct queue_ticket *ticket)
 {
-    list_remove(&take->link);
+    unlink_take(take);
     list_push_back(&take->queue->takes_locking, &take->link);
     if (ticket != NULL && ticket->path != NULL) {
         ticket->in_use = true;
         take->ticket = ticket;
     }
-    queue_item_try_lock(take, name);
+    queue_item_create(take, name);
 }
 
 /* Handles a refresh that has left no free entry for the waiting takes. */
@@ -132,11 +145,12 @@ static void time_out_last_attempts(struct corral_queue *queue)
     }
 }
 
-/* Starts locking an entry for each take that the refresh covers, as far as the
- * free entries suffice. Skips an entry for each ticket of another handle,
- * unless `overtake` is true. */
-static void assign_entries(struct corral_queue *queue, const char **names,
-                           size_t free_count, bool overtake)
+/* Creates an item for each take that the refresh covers, as far as the
+ * free entries suffice, and returns the number of items. Skips an entry for
+ * each ticket of another handle, unless `overtake` is true. */
+static size_t assign_entries(struct corral_queue *queue, const char **names,
+                             size_t free_count, bool overtake,
+                             struct corral_item **items)
 {
     struct queue_ticket *ticket = queue_tickets_next(&queue->tickets, NULL);
     size_t index = 0, ahead = 0;
@@ -144,19 +158,20 @@ static void assign_entries(struct corral_queue *queue, const char **names,
     LIST_EACH (&queue->takes_waiting, at, after) {
         struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
 
-        if (take->needs_refresh) {
-            return;
+        if (take->needs_refresh || index == TAKES_PER_REFRESH) {
+            queue->stale = true;
+            break;
         }
         if (index < free_count && ticket != NULL && !overtake) {
             if (!has_current_rank(ticket)) {
                 /* A ticket that is being created causes a refresh later. */
                 queue->stale = queue->stale || ticket->path != NULL;
-                return;
+                break;
             }
             ahead = ticket->ahead;
             if (ticket->approximate && index + ahead < free_count) {
                 queue->stale = queue->tickets.needs_all = true;
-                return;
+                break;
             }
         }
         if (index + ahead >= free_count) {
@@ -164,27 +179,30 @@ static void assign_entries(struct corral_queue *queue, const char **names,
             /* An idle consumer must not be notified of every item. */
             queue_view_unsubscribe(&queue->view);
             time_out_last_attempts(queue);
-            return;
+            break;
         }
-        start_locking(take, names[index++ + ahead], ticket);
+        assign_entry(take, names[index + ahead], ticket);
+        items[index++] = take->item;
         if (ticket != NULL) {
             ticket = queue_tickets_next(&queue->tickets, ticket);
         }
     }
+    return index;
 }
 
 static size_t count_wanted_entries(const void *recipe)
 {
     const struct corral_queue *queue = recipe;
 
-    return count_waiting_takes(queue) + queue->tickets.other_count +
-           queue->unreadable.count;
+    return min_size(queue->waiting_count, TAKES_PER_REFRESH) +
+           queue->tickets.other_count + queue->unreadable.count;
 }
 
 static void use_refreshed_view(struct corral_queue *queue)
 {
     size_t wanted = count_wanted_entries(queue) - queue->unreadable.count;
     const char **names = MEM_ARRAY(const char *, wanted + 1);
+    struct corral_item **items = MEM_ARRAY(struct corral_item *, wanted + 1);
     const char *name = NULL;
     size_t count = 0;
 
@@ -197,10 +215,14 @@ static void use_refreshed_view(struct corral_queue *queue)
     if (count < QUEUE_SAMPLE_TICKETS) {
         queue->tickets.needs_all = false;
     }
-    assign_entries(queue, names, count,
-                   queue_tickets_evict_stalled(&queue->tickets, names, count) ||
-                       queue_tickets_first_is_old(&queue->tickets) ||
-                       must_overtake(queue, count));
+    count = assign_entries(
+        queue, names, count,
+        queue_tickets_evict_stalled(&queue->tickets, names, count) ||
+            queue_tickets_first_is_old(&queue->tickets) ||
+            must_overtake(queue, count),
+        items);
+    queue_items_try_lock(items, count);
+    mem_free(items);
     mem_free(names);
 }
 
@@ -210,7 +232,7 @@ static void complete_takes(struct corral_queue *queue)
     recipe_ref(&queue->recipe);
     /* Send the deletions first, so that the application's next request does not
      * find the tickets of its completed takes. */
-    queue_tickets_shrink(&queue->tickets, count_waiting_takes(queue));
+    queue_tickets_shrink(&queue->tickets, queue->waiting_count);
     run_take_callbacks(queue);
     queue_serve_pending_takes(queue);
     recipe_unref(&queue->recipe);
@@ -264,7 +286,7 @@ static void refresh_view(struct corral_queue *queue)
     }
     queue->stale = false;
     if (queue->contended_takes > 0) {
-        (void)queue_tickets_grow(&queue->tickets, count_waiting_takes(queue));
+        (void)queue_tickets_grow(&queue->tickets, queue->waiting_count);
     }
     if (last_attempt) {
         /* A lagging server must not make the queue appear empty. */
@@ -309,8 +331,7 @@ static void on_poll_timer(void *recipe)
  * consumer that cannot get a ticket watches the entries directly. */
 static void wait_for_entries(struct corral_queue *queue)
 {
-    bool grown =
-        queue_tickets_grow(&queue->tickets, count_waiting_takes(queue));
+    bool grown = queue_tickets_grow(&queue->tickets, queue->waiting_count);
     const struct queue_ticket *first =
         queue_tickets_next(&queue->tickets, NULL);
 
@@ -437,30 +458,32 @@ static void handle_deadline(struct queue_take *take, int64_t now_ms)
     }
 }
 
-/* Handles the deadlines that have passed, and sets the timer for the next
- * deadline. */
+/* Handles the take's deadline if it has passed. Makes sure that the timer runs
+ * by the take's next deadline. */
+static void check_deadline(struct queue_take *take, int64_t now_ms)
+{
+    struct recipe_timer *timer = &take->queue->take_due;
+
+    if (take->due_ms <= now_ms) {
+        handle_deadline(take, now_ms);
+    }
+    if (take->due_ms > now_ms &&
+        take->due_ms < (timer->due_ms < 0 ? INT64_MAX : timer->due_ms)) {
+        recipe_timer_set(timer, (int)(take->due_ms - now_ms));
+    }
+}
+
 static void check_deadlines(void *recipe)
 {
     struct corral_queue *queue = recipe;
     struct list *lists[] = {&queue->takes_waiting, &queue->takes_locking};
-    int64_t next_ms = INT64_MAX;
     int64_t now_ms = clock_boot_ms();
 
+    recipe_timer_stop(&queue->take_due);
     for (size_t i = 0; i < 2; i++) {
         LIST_EACH (lists[i], at, after) {
-            struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
-
-            if (take->due_ms <= now_ms) {
-                handle_deadline(take, now_ms);
-            }
-            if (take->due_ms > now_ms && take->due_ms < next_ms) {
-                next_ms = take->due_ms;
-            }
+            check_deadline(LIST_ENTRY(at, struct queue_take, link), now_ms);
         }
-    }
-    recipe_timer_stop(&queue->take_due);
-    if (next_ms < INT64_MAX) {
-        recipe_timer_set(&queue->take_due, (int)(next_ms - now_ms));
     }
     complete_takes(queue);
 }
@@ -545,11 +568,13 @@ static void handle_take(void *arg)
     struct queue_take *take = arg;
     struct corral_queue *queue = take->queue;
     int code = queue_check_session(queue->recipe.client);
+    int64_t now_ms = clock_boot_ms();
+    bool is_last = --queue->posted_takes == 0;
 
     queue_backoff_note_take(take);
-    list_push_back(&queue->takes_waiting, &take->link);
+    link_waiting_take(take, &queue->takes_waiting);
     if (take->wait_ms >= 0) {
-        take->due_ms = clock_boot_ms() + take->wait_ms;
+        take->due_ms = now_ms + take->wait_ms;
     }
     request_refresh(take);
     if (take->blocking && client_interrupted(queue->recipe.client)) {
@@ -557,7 +582,12 @@ static void handle_take(void *arg)
     } else if (code != CORRAL_OK) {
         queue_fail_pending_takes(queue, code);
     } else {
-        check_deadlines(queue);
+        check_deadline(take, now_ms);
+        /* Let the takes that were called together share their first refresh. */
+        if (is_last || !take->is_waiting ||
+            queue->waiting_count % TAKES_PER_REFRESH == 0) {
+            complete_takes(queue);
+        }
     }
 }
 
@@ -581,8 +611,10 @@ static int start_take(struct corral_queue *queue, int wait_ms, bool blocking,
     take->due_ms = INT64_MAX;
     take->done = done;
     take->arg = arg;
+    queue->posted_takes++;
     code = recipe_post_paced_call(&queue->recipe, handle_take, take);
     if (code != CORRAL_OK) {
+        queue->posted_takes--;
         mem_free(take);
     }
     return code;
@@ -691,8 +723,8 @@ static void handle_lock_result(struct queue_take *take,
         complete_takes(queue);
         return;
     }
-    list_remove(&take->link);
-    list_push_front(&queue->takes_waiting, &take->link);
+    unlink_take(take);
+    link_waiting_take(take, queue->takes_waiting.next);
     request_refresh(take);
     if (result->no_parent) {
         queue_create_parents(queue);

@@ -531,6 +531,9 @@ void queue_view_refresh(struct queue_view *view, enum queue_refresh mode)
 {
     CHECK(!view->refreshing);
     view->mode = mode;
+    /* Avoid a second request if more takes are waiting than before. */
+    view->front_needed =
+        max_size(view->front_needed, view->count_wanted(view->recipe));
     read_queue(view, true);
 }
 
