@@ -17,9 +17,9 @@
 #include "client-lib/recipes/queue/queue_backoff.h"
 #include "client-lib/recipes/queue/queue_batch.h"
 
-/* The time after which a held item watches its entry, so that short jobs do not
- * pay for the watch. */
-enum { ENTRY_WATCH_DELAY_MS = 250 };
+/* The times after which a held item watches its lock znode and its entry, so
+ * that short jobs do not pay for the watches. */
+enum { LOCK_WATCH_DELAY_MS = 50, ENTRY_WATCH_DELAY_MS = 250 };
 
 /* ---- releasing ----------------------------------------------------------- */
 
@@ -33,6 +33,7 @@ static void stop_item(void *recipe)
     recipe_unwatch(&item->lock_watch);
     recipe_unwatch(&item->entry_watch);
     recipe_timer_stop(&item->timer);
+    recipe_timer_stop(&item->lock_timer);
     list_remove(&item->link);
 }
 
@@ -207,14 +208,17 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
         atomic_store(&item->locked, true);
         item->step = ITEM_READ;
     }
+    atomic_store(&item->unwatched, false);
     atomic_store(&item->unverified, false);
     recipe_ref(&item->recipe);
     queue_item_advance(item);
     recipe_unref(&item->recipe);
 }
 
-static void watch_lock_node(struct corral_item *item)
+static void watch_lock_node(void *recipe)
 {
+    struct corral_item *item = recipe;
+
     recipe_watch(&item->lock_watch, item->recipe.client, RECIPE_GET,
                  item->lock_node, on_lock_node_data, item);
 }
@@ -222,6 +226,7 @@ static void watch_lock_node(struct corral_item *item)
 void queue_item_verify_lock(struct corral_item *item)
 {
     atomic_store(&item->unverified, true);
+    recipe_timer_stop(&item->lock_timer);
     if (corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED) {
         (void)corral_sync(item->recipe.client, item->lock_node, NULL, NULL);
         watch_lock_node(item);
@@ -281,6 +286,18 @@ static void on_refused_entry(void *item, const struct corral_result *result)
                                                        : result->code);
 }
 
+/* Delays the watch if the finish can check the czxid of the lock znode instead.
+ * The writes that record attempts have no such check. */
+static void start_lock_watch(struct corral_item *item)
+{
+    if (item->lock_czxid != 0 && item->queue->options.max_attempts == 0) {
+        atomic_store(&item->unwatched, true);
+        recipe_timer_set(&item->lock_timer, LOCK_WATCH_DELAY_MS);
+    } else {
+        watch_lock_node(item);
+    }
+}
+
 static void on_lock_reply(void *arg, enum write_outcome outcome,
                           const struct corral_result *result)
 {
@@ -299,7 +316,7 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
                                                         : NULL);
         atomic_store(&item->locked, true);
         item->step = ITEM_READ;
-        watch_lock_node(item);
+        start_lock_watch(item);
         queue_item_advance(item);
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         retry_stop(&item->reading);
@@ -575,6 +592,7 @@ void queue_item_create(struct queue_take *take, const char *name)
     item->writer.recipe = &item->recipe;
     list_init(&item->link);
     recipe_timer_init(&item->timer, &item->recipe, on_timer);
+    recipe_timer_init(&item->lock_timer, &item->recipe, watch_lock_node);
     recipe_generate_id(item->id);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;

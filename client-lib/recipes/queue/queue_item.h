@@ -35,7 +35,8 @@ struct corral_item {
     struct retry_writer writer;
     struct queue_batch *batch; /* contains the pending write, or NULL */
     struct retry *reading;
-    struct recipe_timer timer;   /* starts entry_watch, or ends a delay */
+    struct recipe_timer timer;      /* starts entry_watch, or ends a delay */
+    struct recipe_timer lock_timer; /* starts lock_watch */
     struct corral_result *entry; /* the result of reading the entry, or NULL */
     int64_t czxid;               /* the czxid of the entry when it was locked */
     enum item_disposal disposal; /* valid after ITEM_HELD */
@@ -46,9 +47,13 @@ struct corral_item {
     struct recipe_watch *lock_watch, *entry_watch;
     atomic_bool locked;     /* the lock znode belongs to this handle */
     atomic_bool unverified; /* the lock znode must be read again */
-    atomic_int loss;        /* the cause for recipe_set_lost_error(), or OK */
+    /* The lock znode has not been read since it was created, so a write must
+     * check its czxid or read it first. */
+    atomic_bool unwatched;
+    atomic_int loss; /* the cause for recipe_set_lost_error(), or OK */
     /* The czxid of the lock znode, or 0 if the server cannot check it. */
     _Atomic int64_t lock_czxid;
+    struct corral_stat lock_stat; /* the data of the finish's check */
     bool session_ended;
     bool unlocking;   /* the lock znode is being deleted */
     bool unsettled;   /* the item is included in queue->unsettled_items */

@@ -4,22 +4,33 @@
 
 /* If the lock znode is gone, the multi first creates that znode, which proves
  * that no other client holds the item. */
+static size_t make_ops(struct corral_item *item,
+                       struct corral_op ops[QUEUE_ITEM_OPS_MAX])
+{
+    size_t count = 0;
+
+    if (!item->locked) {
+        ops[count++] = (struct corral_op){.type = CORRAL_OP_CREATE,
+                                          .path = item->lock_node,
+                                          .data = "",
+                                          .create.kind = CORRAL_EPHEMERAL};
+    } else if (item->unwatched) {
+        (void)queue_item_make_lock_check(item, &item->lock_stat, &ops[count++]);
+    }
+    queue_item_make_finish_ops(item, ops + count);
+    return count + QUEUE_FINISH_OPS;
+}
+
 static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
 {
-    const struct corral_item *item = arg;
-    struct corral_op ops[1 + QUEUE_FINISH_OPS] = {
-        {.type = CORRAL_OP_CREATE,
-         .path = item->lock_node,
-         .data = "",
-         .create.kind = CORRAL_EPHEMERAL}};
-    size_t first = item->locked ? 1 : 0;
+    struct corral_item *item = arg;
+    struct corral_op ops[QUEUE_ITEM_OPS_MAX];
+    size_t count = make_ops(item, ops);
     int code = queue_item_check_verified(item);
 
-    queue_item_make_finish_ops(item, ops + 1);
     return code != CORRAL_OK
                ? code
-               : corral_multi(item->recipe.client, ops + first,
-                              1 + QUEUE_FINISH_OPS - first, done, done_arg);
+               : corral_multi(item->recipe.client, ops, count, done, done_arg);
 }
 
 static void on_finish_reply(void *arg, enum write_outcome outcome,
@@ -28,7 +39,10 @@ static void on_finish_reply(void *arg, enum write_outcome outcome,
     struct corral_item *item = arg;
     int code = result->code;
 
-    if (outcome == WRITE_INTERRUPTED) {
+    /* After a failed check, the item can still be finished if no other client
+     * has locked it. */
+    if (outcome == WRITE_INTERRUPTED ||
+        (item->unwatched && code != CORRAL_OK && !recipe_session_ended(code))) {
         queue_item_verify_lock(item);
     } else if (code == CORRAL_SESSION_EXPIRED) {
         queue_item_destroy(item, recipe_set_lost_error(code));
@@ -76,16 +90,10 @@ void queue_item_continue_finish(struct corral_item *item)
 
 /* ---- starting ------------------------------------------------------------ */
 
-static size_t make_batch_ops(struct corral_item *item,
-                             struct corral_op ops[QUEUE_ITEM_OPS_MAX])
-{
-    queue_item_make_finish_ops(item, ops);
-    return QUEUE_FINISH_OPS;
-}
-
 static void enter_finish_step(struct corral_item *item)
 {
     recipe_unwatch(&item->entry_watch);
+    recipe_timer_stop(&item->lock_timer);
     queue_item_reset_writer(item);
     item->step = ITEM_FINISH;
 }
@@ -108,8 +116,8 @@ static void finish_doubtful_item(struct corral_item *item)
 
 static void start_finishes(void *arg)
 {
-    static const struct queue_batch_type type = {
-        make_batch_ops, on_finish_reply, queue_item_advance};
+    static const struct queue_batch_type type = {make_ops, on_finish_reply,
+                                                 queue_item_advance};
     struct corral_queue *queue = arg;
     struct corral_item **items;
     size_t count, batched = 0;
@@ -124,7 +132,8 @@ static void start_finishes(void *arg)
     for (size_t i = 0; i < count; i++) {
         struct corral_item *item = items[i];
 
-        if (item->loss == CORRAL_OK && queue_item_is_verified(item)) {
+        if (item->loss == CORRAL_OK && !item->unverified &&
+            corral_state(queue->recipe.client) == CORRAL_STATE_CONNECTED) {
             enter_finish_step(item);
             items[i] = items[batched];
             items[batched++] = item;

@@ -149,6 +149,9 @@ void queue_item_put_back(struct corral_item *item)
         queue_item_reset_writer(item);
         item->step = ITEM_MOVE;
         queue_item_forget_entry(item);
+        if (item->unwatched) {
+            queue_item_verify_lock(item);
+        }
         queue_item_advance(item);
     } else if (item->locked && item->attempt_open) {
         item->step = ITEM_RECORD;
