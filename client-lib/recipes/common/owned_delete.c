@@ -17,6 +17,7 @@ struct owned {
     enum owned_step step;
     struct retry_writer writer;
     uint64_t expirations; /* client_expirations() when the deletion began */
+    bool checks_czxid;    /* the deletion has not been preceded by a read */
     bool harmless;
     int refusals;
     struct list link; /* the entry in recipe_context.removals */
@@ -24,6 +25,23 @@ struct owned {
     corral_code_fn *done;
     void *arg;
 };
+
+static int send_delete(const struct owned *owned, corral_done_fn *done,
+                       void *arg)
+{
+    struct corral_stat stat = {
+        .czxid = owned->czxid, .version = -1, .aversion = -1};
+    struct corral_op ops[] = {
+        {.type = CORRAL_OP_CHECK_STAT,
+         .path = owned->path,
+         .data = &stat,
+         .len = sizeof(stat)},
+        {.type = CORRAL_OP_DELETE, .path = owned->path, .version = -1}};
+
+    return owned->checks_czxid
+               ? corral_multi(owned->client, ops, 2, done, arg)
+               : corral_delete(owned->client, owned->path, -1, done, arg);
+}
 
 /* Sends the request that belongs to the current step. */
 static int send_request(void *arg, corral_done_fn *done, void *done_arg)
@@ -34,7 +52,7 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
         return CORRAL_SESSION_EXPIRED;
     }
     if (owned->step == OWNED_DELETE) {
-        return corral_delete(owned->client, owned->path, -1, done, done_arg);
+        return send_delete(owned, done, done_arg);
     }
     return recipe_send_synced_read(
         owned->client, owned->id == NULL ? RECIPE_EXISTS : RECIPE_GET,
@@ -87,14 +105,16 @@ static void start_step(void *arg)
     }
 }
 
-/* Verifies the owner again after an interruption, because the znode may have
- * been deleted and then re-created by another session. */
+/* Verifies the owner again after an interruption or a failed check, because the
+ * znode may have been deleted and then re-created by another session. */
 static void on_deleted(void *arg, enum write_outcome outcome,
                        const struct corral_result *result)
 {
     struct owned *owned = arg;
 
-    if (outcome == WRITE_INTERRUPTED) {
+    if (outcome == WRITE_INTERRUPTED ||
+        (owned->checks_czxid && result->code != CORRAL_OK)) {
+        owned->checks_czxid = false;
         owned->step = OWNED_VERIFY;
         start_step(owned);
     } else {
@@ -154,6 +174,7 @@ void owned_node_remove(struct corral *client, const struct owned_node *node,
     owned->id = node->id == NULL ? NULL : mem_copy_text(node->id);
     owned->czxid = node->czxid;
     owned->step = sure && !node->lost ? OWNED_DELETE : OWNED_VERIFY;
+    owned->checks_czxid = node->unwatched && owned->step == OWNED_DELETE;
     owned->done = done;
     owned->arg = arg;
     owned->harmless = node->harmless;

@@ -137,6 +137,8 @@ int corral_queue_open_sized(struct corral *client, const char *path,
     made->taken = recipe_join_path(path, "taken");
     made->puts = recipe_join_path(path, "puts");
     made->waiting_path = recipe_join_path(path, "waiting");
+    made->lock_id[0] = recipe_random();
+    made->lock_id[1] = recipe_random();
     list_init(&made->counts);
     queue_producer_init(made, client);
     client_set_put_handler(client, queue_handle_multi);

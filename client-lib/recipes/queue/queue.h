@@ -80,6 +80,7 @@ struct corral_queue {
     struct corral_item **finishing;
     size_t finishing_count, finishing_capacity;
     struct queue_batch_sizes batch_sizes;
+    uint64_t lock_id[2]; /* the ID of the next lock; starts at a random value */
     struct recipe_timer take_due, take_poll;
     struct queue_view view;
     bool stale; /* the waiting takes need another refresh of the view */
@@ -163,7 +164,8 @@ void queue_items_try_lock(struct corral_item *const *items, size_t count);
 
 /* Returns true if the client is connected, and has verified on this connection
  * that the item's lock znode is its own. A successor's lock znode has the same
- * name and version, so a write cannot tell the two apart. Thread-safe. */
+ * name and version, so a write cannot tell the two apart. If item->unwatched is
+ * true, the write must also check the czxid. Thread-safe. */
 bool queue_item_is_verified(const struct corral_item *item);
 
 /* Writes an operation that fails unless the lock znode is the item's own, with

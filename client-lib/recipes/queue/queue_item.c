@@ -9,6 +9,8 @@
  * the background. */
 #include "client-lib/recipes/queue/queue_item.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -85,7 +87,11 @@ static void on_unlocked(void *arg, int code)
  * the lock znode of a successor. */
 static void unlock(struct corral_item *item)
 {
-    struct owned_node lock_node = {.path = item->lock_node, .id = item->id};
+    struct owned_node lock_node = {.path = item->lock_node,
+                                   .id = item->id,
+                                   .czxid =
+                                       item->unwatched ? item->lock_czxid : 0,
+                                   .unwatched = item->unwatched};
 
     if (!item->unlocking) {
         item->unlocking = true;
@@ -593,7 +599,8 @@ void queue_item_create(struct queue_take *take, const char *name)
     list_init(&item->link);
     recipe_timer_init(&item->timer, &item->recipe, on_timer);
     recipe_timer_init(&item->lock_timer, &item->recipe, watch_lock_node);
-    recipe_generate_id(item->id);
+    (void)snprintf(item->id, sizeof(item->id), "%016" PRIx64 "%016" PRIx64,
+                   item->queue->lock_id[0], item->queue->lock_id[1]++);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;
 }

@@ -132,8 +132,7 @@ static void start_finishes(void *arg)
     for (size_t i = 0; i < count; i++) {
         struct corral_item *item = items[i];
 
-        if (item->loss == CORRAL_OK && !item->unverified &&
-            corral_state(queue->recipe.client) == CORRAL_STATE_CONNECTED) {
+        if (item->loss == CORRAL_OK && queue_item_is_verified(item)) {
             enter_finish_step(item);
             items[i] = items[batched];
             items[batched++] = item;

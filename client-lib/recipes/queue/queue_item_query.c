@@ -40,7 +40,7 @@ int corral_item_attempt(const struct corral_item *item)
 bool queue_item_is_verified(const struct corral_item *item)
 {
     return corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED &&
-           !item->unverified && !item->unwatched && item->locked;
+           !item->unverified && item->locked;
 }
 
 bool queue_item_make_lock_check(const struct corral_item *item,
