@@ -22,8 +22,7 @@ flow   Items per second that pass from SIZE producers to SIZE consumers, which
 Build both libraries with the same compiler flags. Each ratio is the median of
 the rounds. The drain workload adds a table with the servers' raw write rate.
 The lock workload adds a table with the duration of a handover among ten
-contenders, measured in round trips of a slow network. For that table, this
-build uses the fast_handover option.
+contenders, measured in round trips of a slow network.
 
 With --bars, the exit status is 1 if a workload is more than 5% slower, or if a
 handover on Corral takes more than 1.2 round trips."""
@@ -98,7 +97,7 @@ class Comparison(recipes.Benchmark):
             self.ensembles[OLD] = self.enter_context(rig.ensemble(
                 'corral', binary=os.path.abspath(self.args.against)))
         for build, directory in zip(BUILDS, (self.args.baseline, LIBRARIES)):
-            self.commands[build] = ['env', self.build_driver(build, directory)]
+            self.commands[build] = [self.build_driver(build, directory)]
 
     def build_driver(self, build: str, libraries: str) -> str:
         """Links the driver with one library. LD_PRELOAD cannot replace a
@@ -187,7 +186,6 @@ def main() -> int:
             print_figure('Raw writes per second',
                          *map(bench.write_rate, BUILDS))
         if 'lock' in args.only:
-            bench.commands[NEW].insert(1, 'FAST_HANDOVER=1')
             old, new = map(bench.handover_round_trips, BUILDS)
             print_figure('Round trips per handover', old, new)
             missed = missed or (args.kind == 'corral' and new > 1.2)
