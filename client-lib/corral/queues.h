@@ -134,6 +134,7 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
 /* Takes the next available item, waiting up to wait_ms for one. No other client
  * can take the item while the caller holds it. The item goes back to its
  * position in the queue if the session ends or corral_item_return() is called.
+ * A handle's pending takes share a transaction, but succeed or fail separately.
  *
  * After wait_ms has elapsed, the call checks the queue one last time, so it can
  * exceed wait_ms. Errors include:
@@ -173,7 +174,8 @@ CORRAL_API int corral_item_attempt(const struct corral_item *item);
 /* Deletes a processed item from the queue, and frees the handle regardless of
  * the outcome. Fails with CORRAL_LOST if the session has expired, the item's
  * znode has been deleted, or another client holds the item. Another client may
- * then process the item, or may already have done so.
+ * then process the item, or may already have done so. A handle's pending
+ * finishes share a transaction, but succeed or fail separately.
  *
  * An item stays locked during an outage that the session survives, so you can
  * finish it even though corral_item_held() has become false. If the client's
@@ -220,7 +222,9 @@ CORRAL_API int corral_item_fail(struct corral_item *item, corral_code_fn *done,
 CORRAL_API int corral_item_fail_wait(struct corral_item *item);
 
 /* Returns true if the caller still holds the item (see "Loss of ownership"
- * in recipes.h). Thread-safe. */
+ * in recipes.h). So that short jobs need no watches, the deletion of the item
+ * or of its lock may go unnoticed for the first 250 ms. Even then, a finish
+ * cannot delete an item that another client holds. Thread-safe. */
 CORRAL_API bool corral_item_held(const struct corral_item *item);
 
 /* ---- functions that take the size of their options (see corral.h) -------- */
