@@ -9,16 +9,19 @@
  * the background. */
 #include "client-lib/recipes/queue/queue_item.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/queue/queue_attempts.h"
 #include "client-lib/recipes/queue/queue_backoff.h"
+#include "client-lib/recipes/queue/queue_batch.h"
 
-/* The time after which a held item watches its entry, so that short jobs do not
- * pay for the watch. */
-enum { ENTRY_WATCH_DELAY_MS = 250 };
+/* The times after which a held item watches its lock znode and its entry, so
+ * that short jobs do not pay for the watches. */
+enum { LOCK_WATCH_DELAY_MS = 50, ENTRY_WATCH_DELAY_MS = 250 };
 
 /* ---- releasing ----------------------------------------------------------- */
 
@@ -26,11 +29,13 @@ static void stop_item(void *recipe)
 {
     struct corral_item *item = recipe;
 
+    item->batch = NULL;
     retry_stop(&item->writer.pending);
     retry_stop(&item->reading);
     recipe_unwatch(&item->lock_watch);
     recipe_unwatch(&item->entry_watch);
     recipe_timer_stop(&item->timer);
+    recipe_timer_stop(&item->lock_timer);
     list_remove(&item->link);
 }
 
@@ -57,8 +62,7 @@ void queue_item_mark_unsettled(struct corral_item *item)
     item->unsettled = true;
 }
 
-/* Destroys an item that has no lock znode. The caller must hold a reference. */
-static void destroy_item(struct corral_item *item, int code)
+void queue_item_destroy(struct corral_item *item, int code)
 {
     stop_item(item);
     recipe_destroy(item);
@@ -74,7 +78,7 @@ static void on_unlocked(void *arg, int code)
 
     item->unlocking = false;
     if (item->step == ITEM_RELEASE) {
-        destroy_item(item, code);
+        queue_item_destroy(item, code);
     }
     recipe_unref(&item->recipe);
 }
@@ -83,7 +87,11 @@ static void on_unlocked(void *arg, int code)
  * the lock znode of a successor. */
 static void unlock(struct corral_item *item)
 {
-    struct owned_node lock_node = {.path = item->lock_node, .id = item->id};
+    struct owned_node lock_node = {.path = item->lock_node,
+                                   .id = item->id,
+                                   .czxid =
+                                       item->unwatched ? item->lock_czxid : 0,
+                                   .unwatched = item->unwatched};
 
     if (!item->unlocking) {
         item->unlocking = true;
@@ -120,7 +128,7 @@ static void abandon_unreadable(struct corral_item *item, int code)
     bool skips = queue_skip_unreadable(item, code);
 
     (item->locked ? queue_item_abandon
-                  : destroy_item)(item, skips ? CORRAL_NO_NODE : code);
+                  : queue_item_destroy)(item, skips ? CORRAL_NO_NODE : code);
     if (skips) {
         queue_report_failed_item(item, code);
     }
@@ -135,7 +143,7 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     return corral_get(item->recipe.client, item->path, NULL, done, done_arg);
 }
 
-static int send_check(void *arg, corral_done_fn *done, void *done_arg)
+int queue_item_send_exists(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct corral_item *item = arg;
 
@@ -206,14 +214,17 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
         atomic_store(&item->locked, true);
         item->step = ITEM_READ;
     }
+    atomic_store(&item->unwatched, false);
     atomic_store(&item->unverified, false);
     recipe_ref(&item->recipe);
     queue_item_advance(item);
     recipe_unref(&item->recipe);
 }
 
-static void watch_lock_node(struct corral_item *item)
+static void watch_lock_node(void *recipe)
 {
+    struct corral_item *item = recipe;
+
     recipe_watch(&item->lock_watch, item->recipe.client, RECIPE_GET,
                  item->lock_node, on_lock_node_data, item);
 }
@@ -221,6 +232,7 @@ static void watch_lock_node(struct corral_item *item)
 void queue_item_verify_lock(struct corral_item *item)
 {
     atomic_store(&item->unverified, true);
+    recipe_timer_stop(&item->lock_timer);
     if (corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED) {
         (void)corral_sync(item->recipe.client, item->lock_node, NULL, NULL);
         watch_lock_node(item);
@@ -234,20 +246,28 @@ static bool uses_ticket(const struct corral_item *item)
     return item->ticket != NULL && item->lock_result.ticket_code == CORRAL_OK;
 }
 
+static size_t make_lock_ops(struct corral_item *item,
+                            struct corral_op ops[QUEUE_ITEM_OPS_MAX])
+{
+    ops[0] = (struct corral_op){
+        .type = CORRAL_OP_CHECK, .path = item->path, .version = -1};
+    ops[1] = (struct corral_op){.type = CORRAL_OP_CREATE,
+                                .path = item->lock_node,
+                                .data = item->id,
+                                .len = RECIPE_ID_SIZE - 1,
+                                .create.kind = CORRAL_EPHEMERAL};
+    ops[2] = (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = item->ticket, .version = -1};
+    return uses_ticket(item) ? 3 : 2;
+}
+
 static int send_lock(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_item *item = arg;
-    struct corral_op ops[] = {
-        {.type = CORRAL_OP_CHECK, .path = item->path, .version = -1},
-        {.type = CORRAL_OP_CREATE,
-         .path = item->lock_node,
-         .data = item->id,
-         .len = RECIPE_ID_SIZE - 1,
-         .create.kind = CORRAL_EPHEMERAL},
-        {.type = CORRAL_OP_DELETE, .path = item->ticket, .version = -1}};
+    struct corral_op ops[QUEUE_ITEM_OPS_MAX];
+    size_t count = make_lock_ops(item, ops);
 
-    return corral_multi(item->recipe.client, ops, uses_ticket(item) ? 3 : 2,
-                        done, done_arg);
+    return corral_multi(item->recipe.client, ops, count, done, done_arg);
 }
 
 /* Returns true if the multi may succeed without the deletion of the ticket.
@@ -268,8 +288,20 @@ static void on_refused_entry(void *item, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         reason_set(REASON_NO_SPACE);
     }
-    destroy_item(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
-                                                 : result->code);
+    queue_item_destroy(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
+                                                       : result->code);
+}
+
+/* Delays the watch if the finish can check the czxid of the lock znode instead.
+ * The writes that record attempts have no such check. */
+static void start_lock_watch(struct corral_item *item)
+{
+    if (item->lock_czxid != 0 && item->queue->options.max_attempts == 0) {
+        atomic_store(&item->unwatched, true);
+        recipe_timer_set(&item->lock_timer, LOCK_WATCH_DELAY_MS);
+    } else {
+        watch_lock_node(item);
+    }
 }
 
 static void on_lock_reply(void *arg, enum write_outcome outcome,
@@ -290,12 +322,12 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
                                                         : NULL);
         atomic_store(&item->locked, true);
         item->step = ITEM_READ;
-        watch_lock_node(item);
+        start_lock_watch(item);
         queue_item_advance(item);
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         retry_stop(&item->reading);
-        retry_start(&item->reading, &item->recipe, send_check, on_refused_entry,
-                    item);
+        retry_start(&item->reading, &item->recipe, queue_item_send_exists,
+                    on_refused_entry, item);
     } else if (outcome == WRITE_UNCERTAIN && !recipe_session_ended(code)) {
         queue_item_abandon(item, code);
     } else if (result->parts_count > 0 &&
@@ -305,7 +337,7 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
         item->lock_result.no_parent = code == CORRAL_NO_NODE &&
                                       result->parts_count > 0 &&
                                       result->parts[0].code == CORRAL_OK;
-        destroy_item(item, code);
+        queue_item_destroy(item, code);
     }
 }
 
@@ -315,7 +347,22 @@ static void start_locking(struct corral_item *item)
     atomic_store(&item->loss, CORRAL_OK);
     recipe_unwatch(&item->lock_watch);
     retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply, item);
+    /* Only a read that follows the lock is valid. */
+    retry_stop(&item->reading);
     queue_item_read_entry(item);
+}
+
+void queue_items_try_lock(struct corral_item *const *items, size_t count)
+{
+    static const struct queue_batch_type type = {make_lock_ops, on_lock_reply,
+                                                 start_locking};
+
+    queue_batch_write(&type, items, count);
+    for (size_t i = 0; i < count; i++) {
+        if (items[i]->batch != NULL) {
+            queue_item_read_entry(items[i]);
+        }
+    }
 }
 
 /* ---- delivering ---------------------------------------------------------- */
@@ -385,7 +432,7 @@ static void continue_take(struct corral_item *item)
     } else if (item->step == ITEM_FIND) {
         start_locking(item);
     } else if (!item->locked) {
-        destroy_item(item, CORRAL_NODE_EXISTS);
+        queue_item_destroy(item, CORRAL_NODE_EXISTS);
     } else if (item->entry == NULL) {
         queue_item_read_entry(item);
     } else if (item->entry->code != CORRAL_OK) {
@@ -396,92 +443,18 @@ static void continue_take(struct corral_item *item)
     }
 }
 
-/* ---- finishing ----------------------------------------------------------- */
-
-/* If the lock znode is gone, the multi first creates that znode, which proves
- * that no other client holds the item. */
-static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct corral_item *item = arg;
-    struct corral_op ops[1 + QUEUE_FINISH_OPS] = {
-        {.type = CORRAL_OP_CREATE,
-         .path = item->lock_node,
-         .data = "",
-         .create.kind = CORRAL_EPHEMERAL}};
-    size_t first = item->locked ? 1 : 0;
-    int code = queue_item_check_verified(item);
-
-    queue_item_make_finish_ops(item, ops + 1);
-    return code != CORRAL_OK
-               ? code
-               : corral_multi(item->recipe.client, ops + first,
-                              1 + QUEUE_FINISH_OPS - first, done, done_arg);
-}
-
-static void on_finish_reply(void *arg, enum write_outcome outcome,
-                            const struct corral_result *result)
-{
-    struct corral_item *item = arg;
-    int code = result->code;
-
-    if (outcome == WRITE_INTERRUPTED) {
-        queue_item_verify_lock(item);
-    } else if (code == CORRAL_SESSION_EXPIRED) {
-        destroy_item(item, recipe_set_lost_error(code));
-    } else if (code == CORRAL_OK || recipe_session_ended(code)) {
-        destroy_item(item, code);
-    } else {
-        bool lost = code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION ||
-                    code == CORRAL_NODE_EXISTS;
-
-        atomic_store(&item->unverified, true);
-        queue_item_abandon(item,
-                           lost ? recipe_set_lost_error(CORRAL_NO_NODE) : code);
-    }
-}
-
-/* Handles the check of a lost item's entry. If a finish was interrupted, a
- * missing entry means that the finish succeeded. */
-static void on_lost_entry(void *arg, const struct corral_result *result)
-{
-    struct corral_item *item = arg;
-    bool gone = queue_item_is_entry_gone(item, result);
-
-    if (gone && item->writer.in_doubt) {
-        queue_item_abandon(item, CORRAL_OK);
-    } else if (!gone && result->code != CORRAL_OK) {
-        queue_item_abandon(item, result->code);
-    } else if (gone || item->session_ended) {
-        queue_item_abandon(item, recipe_set_lost_error(CORRAL_NO_NODE));
-    } else {
-        retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
-                    item);
-    }
-}
-
-static void continue_finish(struct corral_item *item)
-{
-    if (item->loss == CORRAL_OK) {
-        retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
-                    item);
-    } else {
-        retry_start(&item->reading, &item->recipe, send_check, on_lost_entry,
-                    item);
-    }
-}
-
 /* ---- lifecycle ----------------------------------------------------------- */
 
 void queue_item_advance(struct corral_item *item)
 {
-    if (item->writer.pending != NULL || item->reading != NULL ||
-        item->unverified) {
+    if (item->writer.pending != NULL || item->batch != NULL ||
+        item->reading != NULL || item->unverified) {
         return;
     }
     if (item->step == ITEM_FIND || item->step == ITEM_READ) {
         continue_take(item);
     } else if (item->step == ITEM_FINISH) {
-        continue_finish(item);
+        queue_item_continue_finish(item);
     } else if (item->step == ITEM_RECORD) {
         queue_item_continue_record(item);
     } else if (item->step == ITEM_MOVE ||
@@ -504,10 +477,10 @@ static void on_timer(void *recipe)
     }
 }
 
-/* Handles the LOST state. An item that has not been delivered is unaffected,
- * because nobody relies on its lock yet. A held item keeps its lock znode, so
- * that its job is not repeated if the session survives. */
-static void handle_lost_session(struct corral_item *item)
+/* An item that has not been delivered is unaffected, because nobody relies on
+ * its lock yet. A held item keeps its lock znode, so that its job is not
+ * repeated if the session survives. */
+void queue_item_handle_lost_session(struct corral_item *item)
 {
     if (item->step == ITEM_HELD) {
         if (item->loss == CORRAL_OK) {
@@ -538,11 +511,11 @@ static void handle_ended_session(struct corral_item *item, int code)
     if (item->step == ITEM_HELD || item->step == ITEM_RELEASE) {
         stop_item(item);
     } else if (item->take != NULL) {
-        destroy_item(item, CORRAL_NO_NODE);
+        queue_item_destroy(item, CORRAL_NO_NODE);
     } else {
-        destroy_item(item, code == CORRAL_SESSION_EXPIRED
-                               ? recipe_set_lost_error(code)
-                               : code);
+        queue_item_destroy(item, code == CORRAL_SESSION_EXPIRED
+                                     ? recipe_set_lost_error(code)
+                                     : code);
     }
 }
 
@@ -566,7 +539,7 @@ static void on_session_state(void *recipe, enum corral_state state)
         queue_item_verify_lock(item);
     }
     if (state == CORRAL_STATE_LOST) {
-        handle_lost_session(item);
+        queue_item_handle_lost_session(item);
     }
 }
 
@@ -605,7 +578,7 @@ static void item_free(void *recipe)
     mem_free(item);
 }
 
-void queue_item_try_lock(struct queue_take *take, const char *name)
+void queue_item_create(struct queue_take *take, const char *name)
 {
     static const struct recipe_type type = {.state = on_session_state,
                                             .expired = on_session_expired,
@@ -625,10 +598,11 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
     item->writer.recipe = &item->recipe;
     list_init(&item->link);
     recipe_timer_init(&item->timer, &item->recipe, on_timer);
-    recipe_generate_id(item->id);
+    recipe_timer_init(&item->lock_timer, &item->recipe, watch_lock_node);
+    (void)snprintf(item->id, sizeof(item->id), "%016" PRIx64 "%016" PRIx64,
+                   item->queue->lock_id[0], item->queue->lock_id[1]++);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;
-    start_locking(item);
 }
 
 void queue_item_detach(struct corral_item *item)
@@ -647,23 +621,6 @@ void queue_item_resume(struct corral_item *item)
 }
 
 /* ---- calls from the application ------------------------------------------ */
-
-static void handle_item_finish(void *arg)
-{
-    struct corral_item *item = arg;
-
-    if (item->session_ended) {
-        queue_item_abandon(item, recipe_set_lost_error(item->loss));
-        return;
-    }
-    recipe_unwatch(&item->entry_watch);
-    queue_item_reset_writer(item);
-    item->step = ITEM_FINISH;
-    queue_item_advance(item);
-    if (recipe_session_is_lost(item->recipe.client)) {
-        handle_lost_session(item);
-    }
-}
 
 static void handle_item_return(void *arg)
 {
@@ -686,7 +643,7 @@ static void handle_item_return(void *arg)
         queue_item_put_back(item);
     }
     if (recipe_session_is_lost(item->recipe.client)) {
-        handle_lost_session(item);
+        queue_item_handle_lost_session(item);
     }
 }
 
@@ -701,9 +658,10 @@ int queue_item_dispose(struct corral_item *item, enum item_disposal disposal,
     item->disposal = disposal;
     item->done = done;
     item->arg = arg;
-    recipe_post_call(&item->recipe,
-                     disposal == DISPOSE_FINISH ? handle_item_finish
-                                                : handle_item_return,
-                     item);
+    if (disposal == DISPOSE_FINISH) {
+        queue_item_post_finish(item);
+    } else {
+        recipe_post_call(&item->recipe, handle_item_return, item);
+    }
     return CORRAL_OK;
 }

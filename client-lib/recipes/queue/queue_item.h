@@ -33,8 +33,10 @@ struct corral_item {
     char id[RECIPE_ID_SIZE]; /* the unique ID stored in the lock znode */
     enum item_step step;
     struct retry_writer writer;
+    struct queue_batch *batch; /* contains the pending write, or NULL */
     struct retry *reading;
-    struct recipe_timer timer;   /* starts entry_watch, or ends a delay */
+    struct recipe_timer timer;      /* starts entry_watch, or ends a delay */
+    struct recipe_timer lock_timer; /* starts lock_watch */
     struct corral_result *entry; /* the result of reading the entry, or NULL */
     int64_t czxid;               /* the czxid of the entry when it was locked */
     enum item_disposal disposal; /* valid after ITEM_HELD */
@@ -45,9 +47,13 @@ struct corral_item {
     struct recipe_watch *lock_watch, *entry_watch;
     atomic_bool locked;     /* the lock znode belongs to this handle */
     atomic_bool unverified; /* the lock znode must be read again */
-    atomic_int loss;        /* the cause for recipe_set_lost_error(), or OK */
+    /* The lock znode has not been read since it was created, so a write must
+     * check its czxid or read it first. */
+    atomic_bool unwatched;
+    atomic_int loss; /* the cause for recipe_set_lost_error(), or OK */
     /* The czxid of the lock znode, or 0 if the server cannot check it. */
     _Atomic int64_t lock_czxid;
+    struct corral_stat lock_stat; /* the data of the finish's check */
     bool session_ended;
     bool unlocking;   /* the lock znode is being deleted */
     bool unsettled;   /* the item is included in queue->unsettled_items */
@@ -83,11 +89,17 @@ void queue_item_notify(struct corral_item *item, int code);
 /* Makes the queue's takes wait until the item has been destroyed. */
 void queue_item_mark_unsettled(struct corral_item *item);
 
+/* Destroys an item that has no lock znode. The caller must hold a reference. */
+void queue_item_destroy(struct corral_item *item, int code);
+
 /* Deletes the lock znode if the item has one, and then destroys the item. */
 void queue_item_discard(struct corral_item *item);
 
 /* Completes the pending call, and discards the item in the background. */
 void queue_item_abandon(struct corral_item *item, int code);
+
+/* Reads the stat of the item's entry. This function is a retry_send_fn. */
+int queue_item_send_exists(void *arg, corral_done_fn *done, void *done_arg);
 
 /* Frees item->entry, so that the current step reads the entry again. */
 void queue_item_forget_entry(struct corral_item *item);
@@ -105,6 +117,18 @@ void queue_item_verify_lock(struct corral_item *item);
 
 /* Continues the current step, unless the step is waiting for a reply. */
 void queue_item_advance(struct corral_item *item);
+
+/* Handles the LOST state. */
+void queue_item_handle_lost_session(struct corral_item *item);
+
+/* ---- queue_item_finish.c ------------------------------------------------- */
+
+/* Schedules the finish of an item, together with the handle's other finishes
+ * that have not started. Thread-safe. */
+void queue_item_post_finish(struct corral_item *item);
+
+/* Deletes the entry, unless another client holds the item. */
+void queue_item_continue_finish(struct corral_item *item);
 
 /* ---- queue_item_return.c ------------------------------------------------- */
 
