@@ -37,6 +37,17 @@ static void set_last_zxid(struct zab *master, zxid_t zxid)
     master->leader.acked[master->self] = zxid;
 }
 
+bool zab_observer_master_can_start(const struct zab *zab, zxid_t delivered)
+{
+    for (size_t i = zab->log.epoch_ends_count;
+         i > 0 && zab->log.epoch_ends[i - 1] > delivered; i--) {
+        if (zxid_epoch(zab->log.epoch_ends[i - 1]) < zab->epochs.current) {
+            return false;
+        }
+    }
+    return zxid_epoch(delivered) <= zab->epochs.current;
+}
+
 struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
                                        uint64_t seq)
 {

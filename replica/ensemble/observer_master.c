@@ -31,16 +31,13 @@ void observer_master_deinit(struct replica *r)
     mem_free(r->observer_master);
 }
 
-/* Returns true if this follower can serve observers now. It cannot while the
- * leader is moving to a new epoch without an election, because the follower may
- * then have applied transactions of an epoch that is not yet its current
- * one. */
+/* Returns true if this follower can serve observers now. */
 static bool can_serve_observers(const struct replica *r)
 {
     return r->service.serving && !r->role.leading && r->role.leader_id != 0 &&
            r->route.ends_queued == 0 && zab_role(r->zab) == ZAB_FOLLOWING &&
            r->status.connected && !r->load.active &&
-           zxid_epoch(r->zxid_delivered) <= zab_epoch(r->zab);
+           zab_observer_master_can_start(r->zab, r->zxid_delivered);
 }
 
 static bool is_excluded(const struct replica *r, size_t index)

@@ -84,6 +84,36 @@ Test(replica_observer_master, an_observer_receives_committed_transactions)
     cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
 }
 
+/* An observer that stores the new epoch would claim to have the history with
+ * which that epoch began. */
+Test(replica_observer_master, a_new_epoch_is_served_only_with_its_whole_history)
+{
+    struct txn txn = rig_txn_create("/x");
+    struct peer_msg epoch = {.type = PEER_NEW_EPOCH};
+    zxid_t last;
+
+    peers_follow(&peers, 3);
+    last = peers_propose(&peers, &txn);
+    rig_settle(rig);
+    peers_mute(&peers, true);
+    epoch.epoch = ++peers.epoch;
+    cr_assert(inspect_cluster_id(rig->replica, epoch.new_epoch.cluster_id));
+    peers_say(&peers, 3, &epoch);
+    rig_settle(rig);
+    peers_say(&peers, 3,
+              &(struct peer_msg){.type = PEER_NEW_LEADER, .zxid = last});
+    rig_settle(rig);
+    cr_assert_eq(zab_epoch(inspect_zab(rig->replica)), peers.epoch);
+    cr_assert(rig->serving);
+    peers.peer[OBSERVER].up = peers.peer[OBSERVER].mute = true;
+    connect_observer();
+    cr_assert_not(peers.peer[OBSERVER].up);
+    peers_say(&peers, 3,
+              &(struct peer_msg){.type = PEER_UP_TO_DATE, .zxid = last});
+    rig_settle(rig);
+    synchronize();
+}
+
 /* The read must not be urgent, because an urgent read overtakes the appends. */
 Test(replica_observer_master, a_read_of_an_unstored_record_waits_for_the_append)
 {
