@@ -3,8 +3,10 @@
  * uses what each transaction deleted. This file performs no I/O. */
 #include "client-lib/history/deletion.h"
 
+#include "base/hash.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
+#include "proto/path.h"
 
 /* Returns true if the pending transaction is an application's ordinary work. */
 static bool is_unrelated(const struct deletion *deletion)
@@ -14,6 +16,11 @@ static bool is_unrelated(const struct deletion *deletion)
     /* A queue consumer records an attempt with a znode that never exists
      * outside its transaction. */
     if (txn->others == 0 && txn->entry->stat.czxid == txn->entry->zxid) {
+        return true;
+    }
+    /* A queue consumer finishes a batch of items by deleting each of them with
+     * its lock, which has the same name. */
+    if (txn->numbered && txn->name_balance == 0) {
         return true;
     }
     /* A deletion that ends in a batch consists only of batches. */
@@ -45,12 +52,15 @@ static void add_entry(struct deletion *deletion,
                       const struct corral_entry *entry)
 {
     struct deletion_txn *txn = &deletion->pending;
+    uint64_t name = hash_bytes(0, path_name(slice_from_text(entry->path)));
 
     txn->entry = entry;
     if (entry->node_kind == CORRAL_EPHEMERAL) {
         txn->ephemerals++;
+        txn->name_balance -= name;
     } else {
         txn->others++;
+        txn->name_balance += name;
         txn->numbered |= plan_path_is_numbered(entry->path);
     }
     if (deletion->first == NULL) {

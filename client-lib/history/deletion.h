@@ -14,6 +14,9 @@ struct deletion_txn {
     const struct corral_entry *entry; /* NULL if there is no deletion */
     size_t ephemerals, others;
     bool numbered; /* one of the others is a sequential znode */
+    /* The sum of the hashes of the others' names, minus that of the ephemerals'
+     * names. It is 0 if both groups have the same names. */
+    uint64_t name_balance;
 };
 
 /* The state of a search. The caller sets pause_ms and zeroes the other fields.

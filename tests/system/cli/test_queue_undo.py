@@ -75,6 +75,41 @@ def test_revert_covers_all_batches_but_not_the_finished_jobs() -> None:
     expect_jobs(4)
 
 
+def test_revert_omits_the_jobs_that_finished_in_one_transaction() -> None:
+    for first, size in (0, None), (3, 1), (6, 3):
+        with zkwire.open_session(server.address, 'owner:secret') as conn:
+            lines = ''
+            for job in range(first, first + 3):
+                name = 'entry-100-%010d' % job
+                conn.must('create', path='/app/q/taken/' + name, flags=1,
+                          acl=[(31, 'auth', '')])
+                lines += 'delete /app/q/taken/%s\n' % name
+                lines += 'delete /app/q/entries/%s\n' % name
+            owner('multi', stdin=lines.encode())
+        if size is None:
+            owner('deleteall', '/app/q')
+        else:
+            delete_in_batches(size)
+        owner('revert', '--yes', '--deleted', '/app/q')
+        equal(int(owner('queue', 'count', '/app/q')), 7 - first, size)
+    expect_jobs(9)
+
+
+def test_revert_covers_a_batch_that_deleted_the_locks_of_other_jobs() -> None:
+    with zkwire.open_session(server.address, 'owner:secret') as conn:
+        for job in range(2):
+            conn.must('create', path='/app/q/taken/entry-100-%010d' % job,
+                      flags=1, acl=[(31, 'auth', '')])
+        owner('multi', stdin=b'''delete /app/q/taken/entry-100-0000000001
+delete /app/q/taken/entry-100-0000000000
+delete /app/q/entries/entry-100-0000000009
+delete /app/q/entries/entry-100-0000000008
+''')
+    delete_in_batches(4)
+    owner('revert', '--yes', '--deleted', '/app/q')
+    equal(owner('queue', 'count', '/app/q'), '10\n')
+
+
 def test_a_repeated_undo_skips_the_jobs_that_have_finished_since() -> None:
     owner('deleteall', '/app/q')
     undo = 'undo', '--yes', hex(last_change('/app/q'))
