@@ -261,13 +261,21 @@ void ordered_calls_on_disconnect(struct corral *client)
     (void)pthread_mutex_unlock(&client->lock);
 }
 
+void ordered_calls_delay_close(struct corral *client, bool delays)
+{
+    (void)pthread_mutex_lock(&client->lock);
+    client->ordered.close_delays += delays ? 1 : -1;
+    (void)pthread_mutex_unlock(&client->lock);
+}
+
 bool ordered_calls_pending(struct corral *client)
 {
     bool pending;
 
     (void)pthread_mutex_lock(&client->lock);
     pending = !list_empty(&client->ordered.running) ||
-              !list_empty(&client->ordered.waiting) || client->inbox.count > 0;
+              !list_empty(&client->ordered.waiting) ||
+              client->ordered.close_delays > 0 || client->inbox.count > 0;
     (void)pthread_mutex_unlock(&client->lock);
     return pending;
 }

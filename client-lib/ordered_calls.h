@@ -35,6 +35,7 @@ struct ordered_call {
 struct ordered_calls {
     struct list running, waiting;
     uint64_t acl_changes; /* the number of submitted setACL requests */
+    int close_delays;     /* see ordered_calls_delay_close() */
     bool start_is_posted;
 };
 
@@ -80,8 +81,12 @@ struct inbox *ordered_calls_cancel(struct corral *client);
 /* Marks the held requests that cannot move to another connection. */
 void ordered_calls_on_disconnect(struct corral *client);
 
-/* Returns true if a call has not ended, or a request has not reached the
- * outbox. */
+/* Delays closing the session as a call does, but holds no request back. Each
+ * call with `delays` true must be followed by a call with `delays` false. */
+void ordered_calls_delay_close(struct corral *client, bool delays);
+
+/* Returns true if a call has not ended, the close is delayed, or a request has
+ * not reached the outbox. */
 bool ordered_calls_pending(struct corral *client);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/ordered_calls.h"
 
 enum {
     BATCH_BYTES_MAX = 64 * 1024,
@@ -54,6 +55,16 @@ static void adapt_size(const struct queue_batch *batch,
     }
 }
 
+static void repeat_alone(const struct queue_batch *batch,
+                         struct corral_item *item)
+{
+    /* A closing client accepts only the requests that bypass the order. */
+    bool was_bypassed = ordered_calls_set_bypass(batch->type->delays_close);
+
+    batch->type->send_alone(item);
+    (void)ordered_calls_set_bypass(was_bypassed);
+}
+
 static void on_reply(void *arg, enum write_outcome outcome,
                      const struct corral_result *result)
 {
@@ -79,7 +90,7 @@ static void on_reply(void *arg, enum write_outcome outcome,
         }
         reason_restore(&reason);
         if (rejected) {
-            batch->type->send_alone(item);
+            repeat_alone(batch, item);
         } else {
             batch->type->on_reply(item, outcome, &share);
         }
@@ -87,6 +98,9 @@ static void on_reply(void *arg, enum write_outcome outcome,
     if (rejected) {
         /* A pending refresh shows the queue without the repeated writes. */
         batch->queue->restart_takes(batch->queue);
+    }
+    if (batch->type->delays_close) {
+        ordered_calls_delay_close(batch->writer.client, false);
     }
     free_batch(batch);
 }
@@ -146,6 +160,9 @@ void queue_batch_write(const struct queue_batch_type *type,
         }
         for (size_t i = 0; i < batch->count; i++) {
             batch->members[i].item->batch = batch;
+        }
+        if (type->delays_close) {
+            ordered_calls_delay_close(batch->writer.client, true);
         }
         retry_write(&batch->writer, WRITE_VERIFIED, send_batch, on_reply,
                     batch);

@@ -23,6 +23,9 @@ struct queue_batch_type {
     retry_write_fn *on_reply;
     /* Sends the write of one item without a batch. */
     void (*send_alone)(struct corral_item *item);
+    /* If true, corral_close() waits until the writes of a rejected batch have
+     * been repeated. send_alone must then run no callback. */
+    bool delays_close;
 };
 
 /* Sends the writes of one handle's items in order, and copies the array.

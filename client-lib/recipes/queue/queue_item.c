@@ -354,8 +354,9 @@ static void start_locking(struct corral_item *item)
 
 void queue_items_try_lock(struct corral_item *const *items, size_t count)
 {
-    static const struct queue_batch_type type = {make_lock_ops, on_lock_reply,
-                                                 start_locking};
+    static const struct queue_batch_type type = {.make_ops = make_lock_ops,
+                                                 .on_reply = on_lock_reply,
+                                                 .send_alone = start_locking};
 
     queue_batch_write(&type, items, count);
     for (size_t i = 0; i < count; i++) {

@@ -116,8 +116,11 @@ static void finish_doubtful_item(struct corral_item *item)
 
 static void start_finishes(void *arg)
 {
-    static const struct queue_batch_type type = {make_ops, on_finish_reply,
-                                                 queue_item_advance};
+    static const struct queue_batch_type type = {.make_ops = make_ops,
+                                                 .on_reply = on_finish_reply,
+                                                 .send_alone =
+                                                     queue_item_advance,
+                                                 .delays_close = true};
     struct corral_queue *queue = arg;
     struct corral_item **items;
     size_t count, batched = 0;

@@ -153,6 +153,29 @@ def test_a_failed_finish_does_not_affect_its_batch(s: Server) -> None:
 
 
 @each_server
+def test_a_close_waits_for_the_finishes_of_a_rejected_batch(s: Server) -> None:
+    """The client starts to close before it can receive the rejection."""
+    def close() -> None:
+        call('queue_destroy', consumer.queue.handle)
+        call('close', client.handle)
+
+    def finish_and_close() -> None:
+        s.zk.delete(path + '/entries/' + entry(0))
+        for index, item in enumerate(taken):
+            call('item_finish', item, consumer.on_code, index)
+        consumer.post(close)
+
+    path = filled(s, 3)
+    client = Client(s.hosts)
+    consumer = Consumer(client, path)
+    taken = consumer.take(3)
+    consumer.post(finish_and_close)
+    consumer.collect(3)
+    s.wait_children(path + '/taken', 0)
+    equal(s.children(path + '/entries'), [])
+
+
+@each_server
 def test_interrupted_batches_are_applied_once(s: Server) -> None:
     for deliver in False, True:
         path = filled(s, 5)
