@@ -8,6 +8,8 @@ most cases.
 A "take" is a call that waits for the next item and locks that item."""
 
 import contextlib
+import math
+import time
 from typing import Iterator, List, Tuple
 
 from kazoo.security import make_acl, make_digest_acl
@@ -23,6 +25,7 @@ from harness.recipe_servers import (OK, TIMEOUT, Address, check, children,
                                     on_each)
 
 LONG = 300  # enough items for a consumer to subscribe
+GET_ACL = 6
 
 
 def create_large_group(zk: Kazoo, path: str) -> None:
@@ -47,12 +50,16 @@ def test_put_and_take_cost_is_independent_of_queue_length(
         with consumer(address, queue) as c:
             c.put('first')
             c.subscribe()
-            before = c.traffic()
+            before, acl_reads = c.traffic(), c.proxy.requests[GET_ACL]
+            started = time.monotonic()
             for number in range(cycles):
                 c.put('new', 50 + 100 * (number % 2))
                 equal(c.consume(), ['item%d' % (2 + number // 2)]
                       if number % 2 else ['new'])
             cost = c.traffic() - before
+            # On ZooKeeper, puts read the queue's ACL again once a second.
+            cost['requests'] -= min(c.proxy.requests[GET_ACL] - acl_reads,
+                                    math.ceil(time.monotonic() - started))
         # traffic() itself sends one request.
         check(cost['requests'] <= 7 * cycles + 1, str(cost))
         check(cost['notifications'] <= 3 * cycles, str(cost))
