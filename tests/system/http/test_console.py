@@ -14,7 +14,7 @@ from urllib.parse import quote
 from harness import apache_server, named_tests
 from harness.browser import Browser
 from harness.certificates import jaas_file
-from harness.checks import equal
+from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.ensemble import NO_RESTART_WAIT, Ensemble
@@ -120,8 +120,10 @@ def edit_with_a_conflict(desk: Desk) -> None:
     page.see('theirs', 'dialog .old')
     assert desk.other('GET', '/node/app/first?raw').body == b'theirs'
     page.click('dialog button.primary')
+    # The dialog already shows the new data, so wait for the write itself.
+    wait_for(lambda: desk.other('GET', '/node/app/first?raw').body == b'mine',
+             'the overwrite')
     page.see('mine', 'pre')
-    assert desk.other('GET', '/node/app/first?raw').body == b'mine'
 
 
 def see_what_others_do(desk: Desk) -> None:
