@@ -316,8 +316,9 @@ static void save_position(const struct historical_read *reader,
 
     if (strlen(last) < sizeof(position.last) &&
         strlen(reader->pager.next) < sizeof(position.next)) {
-        strcpy(position.last, last);
-        strcpy(position.next, reader->pager.next);
+        memcpy(position.last, last, strlen(last) + 1);
+        memcpy(position.next, reader->pager.next,
+               strlen(reader->pager.next) + 1);
         mem_free(session->position);
         session->position = MEM_NEW(struct listing_position);
         *session->position = position;

@@ -30,7 +30,6 @@ from typing import Callable, Dict, Iterable, List, NamedTuple, Sequence
 import benchlib
 import etcd
 import java_load
-import services
 from harness import processes
 from harness.checks import ServerFailed, wait_for
 from harness.guard_support import CorralProxy
