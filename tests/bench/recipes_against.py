@@ -108,6 +108,7 @@ class Comparison(recipes.Benchmark):
         subprocess.run(['cc', '-O2', '-pthread', '-o', driver,
                         '-I', rig.ROOT + '/client-lib',
                         recipes.DRIVERS + '/libcorral_driver.c',
+                        recipes.DRIVERS + '/libcorral_workloads.c',
                         libraries + '/libcorral.so',
                         '-Wl,-rpath,' + libraries], check=True)
         return driver
