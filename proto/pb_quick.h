@@ -1,6 +1,6 @@
 /* Fast paths, internal to proto/, that encode and decode the most common
  * transactions, znode records and forwarded requests. They use the same
- * encoding as protobuf-c and take a tenth of the time.
+ * encoding as protobuf-c, but do not interpret descriptors.
  *
  * Each function returns 0 or false if it does not support the message. The
  * encoders then write nothing, and the caller must fall back to protobuf-c. */
