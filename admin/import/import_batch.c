@@ -13,8 +13,8 @@
 #include "admin/import/import_internal.h"
 #include "proto/path.h"
 
-/* A multi takes a round trip, like a window of individual requests, so one with
- * fewer znodes would slow the import on a link with high latency. */
+/* A multi needs one round trip, as does a window of individual requests. A
+ * smaller multi would therefore slow the import on a link with high latency. */
 #define BATCH_NODES PIPELINE_WINDOW
 /* Keeps a multi below the servers' default limit on the size of a request. */
 #define BATCH_BYTES_MAX 800000

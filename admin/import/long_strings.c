@@ -1,5 +1,5 @@
-/* Takes the long strings out of a JSON text, and puts them into its parsed
- * form. */
+/* Extracts the long strings from a JSON text, and inserts them into the parsed
+ * result. */
 #include "admin/import/long_strings.h"
 
 #include "base/check.h"
@@ -70,8 +70,9 @@ static char *allocate_string(size_t len)
     return text;
 }
 
-/* Returns the string of len bytes in *scratch. Takes the whole buffer if the
- * string fills most of it, because touching new memory is slow. */
+/* Returns the string of len bytes in *scratch, which the caller must free. A
+ * string that fills most of the buffer is not copied, and *scratch becomes
+ * NULL, because touching new memory is slow. */
 static char *take_string(char **scratch, size_t len, size_t capacity)
 {
     char *text = *scratch;

@@ -14,7 +14,7 @@
 struct owned_node {
     const char *path, *id;
     int64_t czxid;
-    /* The znode has no watch, so even a sure deletion must check the czxid. */
+    /* The znode has no watch, so every deletion must check the czxid. */
     bool unwatched;
     bool harmless; /* a leftover znode would not block other clients */
     bool lost;     /* wait for recipe_loss_delay_ms() first */

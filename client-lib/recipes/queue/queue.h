@@ -52,7 +52,7 @@ struct queue_lock_result {
     int ticket_code;
 };
 
-/* What a handle has learned about the size of its batches (queue_batch.h), in
+/* The known limits on the size of a handle's batches (queue_batch.h), in
  * estimated bytes. */
 struct queue_batch_sizes {
     size_t accepted; /* the largest batch that has succeeded */

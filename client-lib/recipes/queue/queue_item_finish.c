@@ -131,7 +131,7 @@ static void start_finishes(void *arg)
     queue->finishing = NULL;
     queue->finishing_count = queue->finishing_capacity = 0;
     recipe_unlock(&queue->recipe);
-    /* Handle the doubtful items last, because they can run callbacks. */
+    /* Handle lost and unverified items last, because they can run callbacks. */
     for (size_t i = 0; i < count; i++) {
         struct corral_item *item = items[i];
 
