@@ -21,8 +21,10 @@ static void check_expiry(struct clients *clients, const struct client *client,
     bool lost = client->touched_server == clients->diverged_server &&
                 client->touched_us <= clients->diverged_us &&
                 clients->diverged_us - client->touched_us <= timeout_us / 3;
+    /* The leader may drop a removed server even while the clients rest. */
+    bool removed = !sim_is_member(clients->sim, client->touched_server);
 
-    if (clients->resting && !lost
+    if (clients->resting && !lost && !removed
             ? now_us - client->touched_us <= timeout_us * 2 / 3
             : timeout_us >= 3 * SIM_SECOND &&
                   now_us - client->touched_us <= timeout_us / 4 &&

@@ -383,10 +383,41 @@ static void apply_unacknowledged(struct store_oracle *oracle,
     store_result_release_blobs(&result);
 }
 
+static size_t take_payload_size(struct store_result *result)
+{
+    size_t size = result->payload == NULL ? 0 : blob_bytes(result->payload).len;
+
+    store_result_release_blobs(result);
+    return size;
+}
+
+/* Flushes the model if the store has recovered a checkpoint that repeats the
+ * zxid of the durable one. Such a checkpoint only deletes unused ACL records,
+ * so the size shows which of the two checkpoints has survived. */
+static void follow_repeated_checkpoint(struct store_oracle *oracle,
+                                       struct store *store)
+{
+    const struct store_op all = {.type = STORE_READ_SNAP,
+                                 .reader_id = UINT64_MAX,
+                                 .size_max = UINT32_MAX,
+                                 .acl_records = true};
+    struct store_result expected = {0}, found;
+
+    if (!disk_model_repeats_checkpoint(oracle->model)) {
+        return;
+    }
+    (void)disk_model_do(oracle->model, &all, &expected);
+    store_run(store, &all, 1, &found);
+    if (take_payload_size(&found) < take_payload_size(&expected)) {
+        disk_model_flush_if_at(oracle->model,
+                               disk_model_checkpoint(oracle->model));
+    }
+}
+
 /* Applies what the store has recovered of the interrupted batch. A truncation
  * or a purge may have removed only some of the records that it covers. */
 static const char *follow_recovery(struct store_oracle *oracle,
-                                   const struct store *store,
+                                   struct store *store,
                                    const struct store_op *ops, size_t count,
                                    size_t *recovered)
 {
@@ -403,6 +434,7 @@ static const char *follow_recovery(struct store_oracle *oracle,
                              &(struct store_op){.type = STORE_TRUNCATE,
                                                 .zxid = store->log.last});
     }
+    follow_repeated_checkpoint(oracle, store);
     wrong = follow_checkpoint(oracle, store, true);
     return wrong != NULL ? wrong
                          : follow_purge(oracle, store->log.floor,
