@@ -354,12 +354,15 @@ static uint64_t count_elections(const struct task *task)
 }
 
 /* Returns true if the server rejects a step because the staged tree was
- * discarded when the server lost leadership, before being elected again. */
+ * discarded when the server lost leadership, before being elected again. A
+ * restart resets the number of elections, and can precede a delayed reply. */
 static bool was_aborted(const struct task *task,
                         const struct client_reply *reply)
 {
     return reply->code == ZK_BAD_ARGUMENTS &&
-           count_elections(task) != task->elections;
+           (count_elections(task) != task->elections ||
+            server_of(task->sim, task->server)->incarnation !=
+                task->incarnation);
 }
 
 /* Returns true if the leader rejects a step because of a full disk. */
@@ -469,6 +472,7 @@ void restore_task_begin(struct task *task)
     }
     task->all->restores_begun++;
     task->elections = count_elections(task);
+    task->incarnation = server_of(task->sim, task->server)->incarnation;
     send_step(task, ZK_RESTORE_BEGIN, (struct slice){0}, on_restore_step);
 }
 

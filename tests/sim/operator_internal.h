@@ -55,9 +55,9 @@ struct task {
     struct buf bytes;
     size_t sent;
     uint32_t step; /* the part of a backup, or a count of syncs or redirects */
-    zxid_t zxid_min;     /* the new tree or the backup must not be older */
-    uint64_t elections;  /* of the server when the restore began */
-    int32_t expect_code; /* of a deliberately invalid step */
+    zxid_t zxid_min; /* the new tree or the backup must not be older */
+    uint64_t elections, incarnation; /* of the server when the restore began */
+    int32_t expect_code;             /* of a deliberately invalid step */
 };
 
 struct operators {
