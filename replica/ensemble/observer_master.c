@@ -129,15 +129,20 @@ static void on_observer_link_up(struct replica *r,
                            .peer_id = input->peer_id};
     size_t index;
 
+    /* On an idle ensemble, no transaction has revealed a new epoch. */
+    if (r->observer_master->zab != NULL &&
+        zab_epoch(r->observer_master->zab) != zab_epoch(r->zab)) {
+        observer_master_stop(r, "the epoch has changed");
+    }
     replica_step_zab(r, &in);
     index = zab_member_index(r->zab, input->peer_id);
     if (index == SIZE_MAX) {
         return; /* The member table is full. */
     }
     if (!can_serve_observers(r)) {
-        peer_drop_link(
-            r, PEER_LINK_LEARNER, input->peer_id,
-            "cannot act as an observer master while not following a leader");
+        peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
+                       "cannot act as an observer master until synchronized "
+                       "with a leader");
         return;
     }
     if (r->observer_master->zab == NULL) {

@@ -84,17 +84,11 @@ Test(replica_observer_master, an_observer_receives_committed_transactions)
     cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
 }
 
-/* An observer that stores the new epoch would claim to have the history with
- * which that epoch began. */
-Test(replica_observer_master, a_new_epoch_is_served_only_with_its_whole_history)
+/* Changes the epoch in place, but does not commit the history up to `last`. */
+static void begin_epoch(zxid_t last)
 {
-    struct txn txn = rig_txn_create("/x");
     struct peer_msg epoch = {.type = PEER_NEW_EPOCH};
-    zxid_t last;
 
-    peers_follow(&peers, 3);
-    last = peers_propose(&peers, &txn);
-    rig_settle(rig);
     peers_mute(&peers, true);
     epoch.epoch = ++peers.epoch;
     cr_assert(inspect_cluster_id(rig->replica, epoch.new_epoch.cluster_id));
@@ -105,6 +99,19 @@ Test(replica_observer_master, a_new_epoch_is_served_only_with_its_whole_history)
     rig_settle(rig);
     cr_assert_eq(zab_epoch(inspect_zab(rig->replica)), peers.epoch);
     cr_assert(rig->serving);
+}
+
+/* An observer that stores the new epoch would claim to have the history with
+ * which that epoch began. */
+Test(replica_observer_master, a_new_epoch_is_served_only_with_its_whole_history)
+{
+    struct txn txn = rig_txn_create("/x");
+    zxid_t last;
+
+    peers_follow(&peers, 3);
+    last = peers_propose(&peers, &txn);
+    rig_settle(rig);
+    begin_epoch(last);
     peers.peer[OBSERVER].up = peers.peer[OBSERVER].mute = true;
     connect_observer();
     cr_assert_not(peers.peer[OBSERVER].up);
@@ -112,6 +119,28 @@ Test(replica_observer_master, a_new_epoch_is_served_only_with_its_whole_history)
               &(struct peer_msg){.type = PEER_UP_TO_DATE, .zxid = last});
     rig_settle(rig);
     synchronize();
+}
+
+/* An observer that has stored the new epoch would reject the old one. */
+Test(replica_observer_master, an_idle_master_offers_the_new_epoch)
+{
+    zxid_t last;
+
+    peers_follow(&peers, 3);
+    deliver("/x");
+    synchronize();
+    rig_step(rig, &(struct replica_input){.type = REPLICA_PEER_DOWN,
+                                          .peer_id = OBSERVER,
+                                          .link = PEER_LINK_LEARNER});
+    last = peers_last(&peers);
+    begin_epoch(last);
+    peers_say(&peers, 3,
+              &(struct peer_msg){.type = PEER_UP_TO_DATE, .zxid = last});
+    rig_settle(rig);
+    peers.peer[OBSERVER].up = peers.peer[OBSERVER].mute = true;
+    connect_observer();
+    say((struct peer_msg){.type = PEER_FOLLOWER_INFO, .epoch = peers.epoch});
+    cr_assert_eq(peers.last[PEER_NEW_EPOCH].epoch, peers.epoch);
 }
 
 /* The read must not be urgent, because an urgent read overtakes the appends. */
