@@ -22,10 +22,12 @@ static void check_expiry(struct clients *clients, const struct client *client,
                 client->touched_us <= clients->diverged_us &&
                 clients->diverged_us - client->touched_us <= timeout_us / 3;
     /* The leader may drop a removed server even while the clients rest. */
-    bool removed = !sim_is_member(clients->sim, client->touched_server);
+    uint64_t recent_us = sim_is_member(clients->sim, client->touched_server)
+                             ? timeout_us * 2 / 3
+                             : timeout_us / 3;
 
-    if (clients->resting && !lost && !removed
-            ? now_us - client->touched_us <= timeout_us * 2 / 3
+    if (clients->resting && !lost
+            ? now_us - client->touched_us <= recent_us
             : timeout_us >= 3 * SIM_SECOND &&
                   now_us - client->touched_us <= timeout_us / 4 &&
                   now_us - client->steady_us >= timeout_us * 5 / 4) {

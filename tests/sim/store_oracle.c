@@ -402,11 +402,15 @@ static void follow_repeated_checkpoint(struct store_oracle *oracle,
                                  .size_max = UINT32_MAX,
                                  .acl_records = true};
     struct store_result expected = {0}, found;
+    struct disk_model *durable;
 
     if (!disk_model_repeats_checkpoint(oracle->model)) {
         return;
     }
-    (void)disk_model_do(oracle->model, &all, &expected);
+    /* Use a copy, because a read flushes the model. */
+    durable = disk_model_copy(oracle->model);
+    (void)disk_model_do(durable, &all, &expected);
+    disk_model_destroy(durable);
     store_run(store, &all, 1, &found);
     if (take_payload_size(&found) < take_payload_size(&expected)) {
         disk_model_flush_if_at(oracle->model,
