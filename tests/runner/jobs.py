@@ -53,7 +53,7 @@ NEED_LONG = {
     'server-history_faults', 'ensemble-restore_lock_wait',
     'ensemble-replace', 'security-secure_upgrade', 'ensemble-startup_table',
     'ensemble-replace_guards', 'ensemble-protocol_versions',
-    'security-private_past',
+    'security-private_past', 'interop-hadoop', 'interop-client_examples',
 }
 REAL_OPTIONS = {
     'real-kubernetes_faults': ' --sequences {3}',

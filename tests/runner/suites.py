@@ -69,7 +69,7 @@ REPEATED = [
     'coverage-server-*', 'coverage-unit-*',
     # The same cases run at the same size with sanitizers.
     'interop-fenced_systems', 'interop-kafka', 'interop-stale_ephemerals',
-    'interop-suites',
+    'interop-suites', 'interop-hadoop', 'interop-client_examples',
     # The same cases run without sanitizers, which some of them do not allow.
     'asan-interop-proxied_suites',
 ]
