@@ -6,7 +6,26 @@
 #include "base/hash.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
+#include "client-lib/result.h"
 #include "proto/path.h"
+
+/* Only the deletion of its lock shows that a queue item was finished, and the
+ * locks are in a sibling of `entries`. */
+const char *deletion_search_path(const char *path, struct arena *arena)
+{
+    struct slice bytes = slice_from_text(path);
+
+    return slice_equal_text(path_name(bytes), "entries")
+               ? result_copy_string(path_parent(bytes), arena)
+               : path;
+}
+
+static bool is_in_subtree(const struct deletion *deletion, const char *path)
+{
+    return deletion->path[1] == '\0' ||
+           path_is_within(slice_from_text(path),
+                          slice_from_text(deletion->path));
+}
 
 /* Returns true if the pending transaction is an application's ordinary work. */
 static bool is_unrelated(const struct deletion *deletion)
@@ -35,14 +54,11 @@ void deletion_end_transaction(struct deletion *deletion)
 {
     const struct deletion_txn *txn = &deletion->pending;
 
-    if (txn->entry == NULL) {
-        return;
-    }
-    if (txn->entry->zxid == deletion->last_zxid) {
+    if (txn->entry != NULL && txn->zxid == deletion->last_zxid) {
         deletion->ends_in_batch =
             deletion->has_root && txn->ephemerals + txn->others > 1;
         deletion->first = txn->entry;
-    } else if (!is_unrelated(deletion)) {
+    } else if (txn->entry != NULL && !is_unrelated(deletion)) {
         deletion->first = txn->entry;
     }
     deletion->pending = (struct deletion_txn){0};
@@ -52,15 +68,12 @@ static void add_entry(struct deletion *deletion,
                       const struct corral_entry *entry)
 {
     struct deletion_txn *txn = &deletion->pending;
-    uint64_t name = hash_bytes(0, path_name(slice_from_text(entry->path)));
 
     txn->entry = entry;
     if (entry->node_kind == CORRAL_EPHEMERAL) {
         txn->ephemerals++;
-        txn->name_balance -= name;
     } else {
         txn->others++;
-        txn->name_balance += name;
         txn->numbered |= plan_path_is_numbered(entry->path);
     }
     if (deletion->first == NULL) {
@@ -72,10 +85,12 @@ static void add_entry(struct deletion *deletion,
 bool deletion_trace_back(struct deletion *deletion,
                          const struct corral_entry *entry, struct arena *arena)
 {
-    const struct corral_entry *pending = deletion->pending.entry, *first;
+    bool inside = is_in_subtree(deletion, entry->path);
+    const struct corral_entry *first;
 
-    if (pending != NULL && pending->zxid != entry->zxid) {
+    if (deletion->pending.zxid != entry->zxid) {
         deletion_end_transaction(deletion);
+        deletion->pending.zxid = entry->zxid;
     }
     first = deletion->first;
     if (first != NULL) {
@@ -86,13 +101,19 @@ bool deletion_trace_back(struct deletion *deletion,
         if (entry->session != first->session) {
             return true;
         }
-        if (entry->kind == CORRAL_ENTRY_CREATED && entry->zxid < first->zxid &&
-            entry->node_kind != CORRAL_EPHEMERAL) {
+        if (inside && entry->kind == CORRAL_ENTRY_CREATED &&
+            entry->zxid < first->zxid && entry->node_kind != CORRAL_EPHEMERAL) {
             return false;
         }
     }
     if (entry->kind == CORRAL_ENTRY_DELETED) {
-        add_entry(deletion, entry_copy(arena, entry));
+        uint64_t name = hash_bytes(0, path_name(slice_from_text(entry->path)));
+
+        deletion->pending.name_balance +=
+            entry->node_kind == CORRAL_EPHEMERAL ? -name : name;
+        if (inside) {
+            add_entry(deletion, entry_copy(arena, entry));
+        }
     }
     return true;
 }

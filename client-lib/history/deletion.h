@@ -11,17 +11,21 @@
 
 /* The deletions of one transaction. */
 struct deletion_txn {
-    const struct corral_entry *entry; /* NULL if there is no deletion */
+    int64_t zxid;
+    /* NULL if the transaction deleted nothing in the subtree */
+    const struct corral_entry *entry;
     size_t ephemerals, others;
     bool numbered; /* one of the others is a sequential znode */
     /* The sum of the hashes of the others' names, minus that of the ephemerals'
-     * names. It is 0 if both groups have the same names. */
+     * names, including znodes outside the subtree. It is 0 if both groups have
+     * the same names. */
     uint64_t name_balance;
 };
 
-/* The state of a search. The caller sets pause_ms and zeroes the other fields.
- */
+/* The state of a search. The caller sets path and pause_ms, and zeroes the
+ * other fields. */
 struct deletion {
+    const char *path; /* the root of the subtree */
     /* The longest pause between two deletions that are considered part of the
      * same recursive deletion. */
     int64_t pause_ms;
@@ -34,6 +38,9 @@ struct deletion {
     struct deletion_txn pending; /* the transaction that is being read */
 };
 
+/* Returns the root of the subtree whose history the search should examine. The
+ * result is `path` itself, or is allocated from arena. */
+const char *deletion_search_path(const char *path, struct arena *arena);
 /* Examines the next older change in the history. Returns false if the deletion
  * began after that change. Copies entries into arena. */
 bool deletion_trace_back(struct deletion *deletion,

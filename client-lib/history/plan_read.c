@@ -8,6 +8,7 @@
 #include "client-lib/history/deletion.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
+#include "client-lib/result.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 #include "proto/history.h"
@@ -29,7 +30,7 @@ struct plan_reader {
         deletion; /* the recursive deletion that the plan reverses */
     /* The path at or below which deletions are being searched, and the number
      * of rows whose deletions are still to be found. */
-    const char *counters_path;
+    const char *search_path;
     size_t deletions_wanted;
     bool searched_later; /* an undo has searched for later deletions */
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
@@ -42,6 +43,24 @@ static void fail_plan(struct plan_reader *job, int code, const char *reason)
     plan_complete(job->plan, code, "%s", reason);
 }
 
+static void send_query(struct plan_reader *job, const char *path,
+                       const char *next);
+static void handle_deletions_page(struct plan_reader *job,
+                                  const struct corral_page *page);
+
+/* Returns true if a search that was extended to the parent of the subtree does
+ * not even show the deletion at which it starts. The client may then read only
+ * the subtree. */
+static bool parent_is_hidden(const struct plan_reader *job,
+                             const struct corral_page *page)
+{
+    return job->handle_page == handle_deletions_page &&
+           job->search_path != job->path && job->question.next == NULL &&
+           (page->code == CORRAL_OK || page->code == CORRAL_NO_AUTH) &&
+           (page->entries_count == 0 ||
+            page->entries[0].zxid != job->question.at);
+}
+
 static void on_page(void *arg, const struct corral_page *page)
 {
     struct plan_reader *job = arg;
@@ -51,7 +70,10 @@ static void on_page(void *arg, const struct corral_page *page)
         (page->notes & CORRAL_PAGE_VALUES_WITHHELD) == 0 &&
         (page->code == CORRAL_NO_NODE || page->code == CORRAL_NO_AUTH);
 
-    if (page->code != CORRAL_OK && !about_node) {
+    if (parent_is_hidden(job, page)) {
+        job->search_path = job->path;
+        send_query(job, job->path, NULL);
+    } else if (page->code != CORRAL_OK && !about_node) {
         plan->out.chapters =
             chapters_copy(plan->arena, page->chapters, page->chapters_count);
         plan->out.chapters_count = page->chapters_count;
@@ -157,7 +179,7 @@ static void search_deletions(struct plan_reader *job, const char *path,
         .since_zxid = since,
         .depth = depth,
         .flags = CORRAL_HISTORY_ONLY_DELETED | flags};
-    job->counters_path = path;
+    job->search_path = path;
     job->handle_page = handle_counters_page;
     send_query(job, path, NULL);
 }
@@ -168,7 +190,6 @@ static const char *find_later_deletions_path(const struct plan_reader *job)
 {
     struct plan *plan = job->plan;
     struct slice top = {0};
-    char *text;
 
     for (struct map_link *link = map_first(&plan->rows); link != NULL;
          link = map_next(&plan->rows, link)) {
@@ -179,12 +200,7 @@ static const char *find_later_deletions_path(const struct plan_reader *job)
             }
         }
     }
-    if (slice_is_absent(top)) {
-        return NULL;
-    }
-    text = memcpy(ARENA_NEW(plan->arena, char, top.len + 1), top.ptr, top.len);
-    text[top.len] = '\0';
-    return text;
+    return slice_is_absent(top) ? NULL : result_copy_string(top, plan->arena);
 }
 
 /* Starts the search for deletions after the transaction that is being undone.
@@ -377,7 +393,7 @@ static void handle_counters_page(struct plan_reader *job,
             entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
     }
     if (page->next != NULL && job->deletions_wanted > 0) {
-        send_query(job, job->counters_path, page->next);
+        send_query(job, job->search_path, page->next);
     } else {
         fetch_missing_states(job);
     }
@@ -600,25 +616,24 @@ static void handle_deletions_page(struct plan_reader *job,
     struct plan *plan = job->plan;
     struct deletion *deletion = &job->deletion;
     bool alone = job->question.depth == 0, more = true;
+    bool finds_last = job->question.since_time == 0;
     const struct corral_entry *cause;
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
         more = deletion_trace_back(deletion, &page->entries[i], plan->arena) &&
-               !(alone && deletion->first != NULL);
+               !(finds_last && deletion->first != NULL);
     }
-    if (more && page->next != NULL &&
-        (deletion->first == NULL || job->question.since_time != 0)) {
-        send_query(job, job->path, page->next);
+    if (more && page->next != NULL) {
+        send_query(job, job->search_path, page->next);
         return;
     }
     deletion_end_transaction(deletion);
     cause = plan->out.cause = deletion->first;
     deletion->has_root |= alone && cause != NULL;
     if (alone ? job->options.depth != 0
-              : more && cause != NULL &&
-                    (cause->zxid < job->question.at ||
-                     job->question.since_time == 0)) {
+              : cause != NULL &&
+                    (finds_last || (more && cause->zxid < job->question.at))) {
         /* Search the subtree for earlier deletions. Limit the search with
          * since_time if a deletion has already been found, because the server
          * would otherwise scan its entire history. */
@@ -628,7 +643,10 @@ static void handle_deletions_page(struct plan_reader *job,
                                    : cause->time > deletion->pause_ms
                                        ? cause->time - deletion->pause_ms
                                        : 1;
-        send_query(job, job->path, NULL);
+        if (finds_last && cause != NULL) {
+            job->search_path = deletion_search_path(job->path, plan->arena);
+        }
+        send_query(job, job->search_path, NULL);
     } else if (cause != NULL) {
         begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
@@ -672,6 +690,7 @@ static void handle_base_zxid_page(struct plan_reader *job,
                                             .moment = CORRAL_AT_ZXID,
                                             .at = page->zxid};
         job->handle_page = handle_deletions_page;
+        job->search_path = job->deletion.path = job->path;
         send_query(job, job->path, NULL);
     } else {
         begin_revert(job, job->options.moment, job->options.at);

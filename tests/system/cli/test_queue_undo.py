@@ -41,9 +41,21 @@ def last_change(path: str) -> int:
     return int(owner.json('log', '-n', '1', path)[0]['zxid'], 16)
 
 
-def delete_in_batches(size: int) -> None:
-    """Deletes the queue as ZooKeeper's clients do, children first."""
-    paths = owner('ls', '-R', '/app/q').split()[::-1]
+def finish_in_one_transaction(jobs: range) -> None:
+    with zkwire.open_session(server.address, 'owner:secret') as conn:
+        lines = ''
+        for job in jobs:
+            name = 'entry-100-%010d' % job
+            conn.must('create', path='/app/q/taken/' + name, flags=1,
+                      acl=[(31, 'auth', '')])
+            lines += 'delete /app/q/taken/%s\n' % name
+            lines += 'delete /app/q/entries/%s\n' % name
+        owner('multi', stdin=lines.encode())
+
+
+def delete_in_batches(size: int, top: str = '/app/q') -> None:
+    """Deletes a subtree as ZooKeeper's clients do, children first."""
+    paths = owner('ls', '-R', top).split()[::-1]
     for start in range(0, len(paths), size):
         owner('multi', stdin=''.join(
             'delete %s\n' % path
@@ -77,15 +89,7 @@ def test_revert_covers_all_batches_but_not_the_finished_jobs() -> None:
 
 def test_revert_omits_the_jobs_that_finished_in_one_transaction() -> None:
     for first, size in (0, None), (3, 1), (6, 3):
-        with zkwire.open_session(server.address, 'owner:secret') as conn:
-            lines = ''
-            for job in range(first, first + 3):
-                name = 'entry-100-%010d' % job
-                conn.must('create', path='/app/q/taken/' + name, flags=1,
-                          acl=[(31, 'auth', '')])
-                lines += 'delete /app/q/taken/%s\n' % name
-                lines += 'delete /app/q/entries/%s\n' % name
-            owner('multi', stdin=lines.encode())
+        finish_in_one_transaction(range(first, first + 3))
         if size is None:
             owner('deleteall', '/app/q')
         else:
@@ -93,6 +97,42 @@ def test_revert_omits_the_jobs_that_finished_in_one_transaction() -> None:
         owner('revert', '--yes', '--deleted', '/app/q')
         equal(int(owner('queue', 'count', '/app/q')), 7 - first, size)
     expect_jobs(9)
+
+
+def test_revert_of_only_the_entries_omits_the_finished_jobs() -> None:
+    for first, size in (0, None), (3, 1), (6, 2):
+        finish_in_one_transaction(range(first, first + 2))
+        work(1)
+        if size is None:
+            owner('deleteall', '/app/q/entries')
+        else:
+            delete_in_batches(size, '/app/q/entries')
+        owner('revert', '--yes', '--deleted', '/app/q/entries')
+        equal(int(owner('queue', 'count', '/app/q')), 7 - first, size)
+    expect_jobs(9)
+
+
+def test_revert_of_the_entries_ignores_the_changes_of_their_siblings() -> None:
+    owner('create', '/app/q/old')
+    owner('delete', '/app/q/entries/entry-100-0000000000')
+    owner('create', '/app/q/new')
+    owner('delete', '/app/q/old')
+    delete_in_batches(1, '/app/q/entries')
+    owner('revert', '--yes', '--deleted', '/app/q/entries')
+    equal(owner('ls', '/app/q').split(), ['entries', 'new', 'taken'])
+    equal(owner('queue', 'count', '/app/q'), '10\n')
+
+
+def test_revert_of_the_entries_needs_no_access_to_their_parent() -> None:
+    owner('setacl', '/app/q', 'world:anyone:cdwa')
+    for name in owner('ls', '/app/q/entries').split():
+        owner('delete', '/app/q/entries/' + name)
+    owner('revert', '--yes', '--deleted', '/app/q/entries')
+    delete_in_batches(4, '/app/q/entries')
+    # The history still applies the ACL that the parent had at the time.
+    owner('setacl', '/app/q', 'world:anyone:cdrwa')
+    owner('revert', '--yes', '--deleted', '/app/q/entries')
+    equal(owner('queue', 'count', '/app/q'), '10\n')
 
 
 def test_revert_covers_a_batch_that_deleted_the_locks_of_other_jobs() -> None:
