@@ -145,6 +145,9 @@ static void write_response_head(struct http_request *request, int status,
         conn->closing = true;
     } else if (length < 0) {
         request->chunked = true;
+        /* A client stops a long-lived request by disconnecting, but Chromium
+         * may first read on for 5 seconds in order to reuse the connection. */
+        conn->closing |= request->long_lived;
         buf_append_text(&out, "Transfer-Encoding: chunked\r\n");
     }
     if (conn->closing) {

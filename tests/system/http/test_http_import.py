@@ -237,6 +237,8 @@ def test_a_logout_stops_a_move_before_it_is_confirmed() -> None:
         with web.open('POST', '/v1/copy/a?move&to=/b', **headers) as move, \
                 ThreadPoolExecutor() as pool:
             proxy.wait_for_pause()
+            # A browser closes such a connection as soon as it is canceled.
+            equal(move.getheader('Connection'), 'close')
             logout = pool.submit(web, 'DELETE', '/v1/session', **headers)
             wait_for(lambda: web('GET', '/v1/session', **headers).status ==
                      410, 'the logout')
