@@ -150,7 +150,8 @@ CHECK_STAT = (1010).to_bytes(4, 'big') + b'\0' + b'\xff' * 4
 
 class Pauser(Proxy):
     """pause_at(marker, n) delays the nth piece of a client's data that
-    contains the marker, and the rest of that connection, until resume()."""
+    contains the marker, and the rest of that connection, until resume(). New
+    connections wait too, because libcorral soon replaces a silent one."""
 
     def __init__(self, target: Tuple[str, int]) -> None:
         self.marker, self.pieces = b'', 0
@@ -167,6 +168,11 @@ class Pauser(Proxy):
 
     def resume(self) -> None:
         self.resumed.set()
+
+    def _serve(self, client: socket.socket) -> None:
+        if self.paused.is_set():
+            self.resumed.wait(60)
+        super()._serve(client)
 
     def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
         if way == 'up' and self.pieces > 0 and self.marker in data:

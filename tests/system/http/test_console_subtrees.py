@@ -6,7 +6,7 @@ import contextlib
 import json
 import tempfile
 import time
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any, Dict, Iterator, List, Set, Tuple
 
 from harness import named_tests
 from harness.browser import Browser, console
@@ -96,6 +96,13 @@ def paused_console(port: int) -> Iterator[Tuple[Pauser, Web]]:
     page.complaints()  # Requests fail when the tests cut the connections.
 
 
+def http_clients(gateway: Web) -> Set[str]:
+    """Returns the addresses of the connections that a gateway still holds."""
+    with open('/proc/%d/net/tcp' % gateway.process.pid) as table:
+        return {row[2] for row in map(str.split, table)
+                if row[1].endswith(':%04X' % gateway.port) and row[9] != '0'}
+
+
 # ---- copies and moves ------------------------------------------------------
 
 def test_errors_name_the_path() -> None:
@@ -152,7 +159,11 @@ def test_an_interrupted_move_reports_its_progress_and_stops() -> None:
             act('Move', path, path + '2')
             page.see('deleted 200 of 701 znodes', 'dialog .status')
             if cause == 'Canceled':
+                clients = http_clients(other)
                 page.click('dialog button', 'Cancel')
+                # The console reports the cancellation without waiting.
+                wait_for(lambda: clients - http_clients(other),
+                         'the gateway to notice the disconnection')
             else:
                 other.process.kill()
             see_error(cause + '.*Copied all znodes, and deleted 200 of 701')
