@@ -238,6 +238,7 @@ bool access_allowed_to_ancestors(struct query_context *query,
     since = path.len < ref.path.len ? UINT64_MAX : 0;
     while (path.len > query->request.path.len) {
         struct historical_node node;
+        enum node_state state;
 
         if (resumable && query_total_work(query) > work_max) {
             save_ancestor_check(query, ref, path.len);
@@ -245,9 +246,14 @@ bool access_allowed_to_ancestors(struct query_context *query,
             return false;
         }
         path = path_parent(path);
-        if (index_latest_node(index, path, &node) == NODE_EXISTS &&
-            node.acl_zxid < ref.position.zxid) {
+        state = index_latest_node(index, path, &node);
+        if (state == NODE_EXISTS && node.acl_zxid < ref.position.zxid) {
             since = node.acl_zxid > since ? node.acl_zxid : since;
+        } else if (state == NODE_DELETED && resumable &&
+                   node.acl_zxid < ref.position.zxid) {
+            /* The ancestors of a changed znode existed during the change, so
+             * the last ACL applied then. This avoids a search of the index. */
+            since = UINT64_MAX;
         } else if (index_node_at(index, path, ref.position, &node) ==
                    NODE_EXISTS) {
             since = UINT64_MAX;

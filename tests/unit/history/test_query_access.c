@@ -43,6 +43,37 @@ Test(history_access, a_deleted_znode_is_protected_by_its_last_acl_and_parent)
     expect_text(log_of("/p/b"), "");
 }
 
+Test(history_access, the_past_acl_of_a_deleted_ancestor_hides_its_descendants)
+{
+    change("create /a; create /a/b; create /a/b/c 1");
+    change("acl /a @anna");
+    change("set /a/b/c secret");
+    change("acl /a");
+    change("delete /a/b/c; delete /a/b; delete /a");
+    cr_expect_null(strstr(log_of("/"), "@3"));
+    cr_expect_not_null(strstr(log_of("/"), "deleted /a/b/c"));
+    past.user = "anna";
+    cr_expect_not_null(strstr(log_of("/"), "set /a/b/c=secret@3"));
+}
+
+/* A page has a work limit, which a search for each ancestor would exceed. */
+Test(history_access, the_log_of_a_deep_deleted_subtree_fits_on_one_page)
+{
+    enum { DEPTH = 150 };
+    char path[2 * DEPTH + 1] = "";
+    struct zk_history_request request =
+        about(ZK_HISTORY_LOG, "/", ZK_HISTORY_NOW);
+
+    for (int i = 0; i < DEPTH; i++) {
+        memcpy(path + 2 * i, "/a", 2);
+        change("create %s", path);
+    }
+    for (int i = DEPTH; i > 0; i--) {
+        change("delete %.*s", 2 * i, path);
+    }
+    cr_expect_not_null(strstr(ask(request), "created /a@1"));
+}
+
 Test(history_access, recreating_a_znode_does_not_expose_its_earlier_values)
 {
     change("create /a secret; create /b 1");

@@ -127,6 +127,8 @@ Test(history_steps, the_ancestors_of_a_deep_path_are_checked_over_several_pages)
     }
     deepest = change("delete %s", buf_text(&path));
     for (int i = DEPTH - 1; i > 1; i--) {
+        /* A later change of its ACL makes an ancestor expensive to check. */
+        change("acl %.*s", i * STEP, buf_text(&path));
         change("delete %.*s", i * STEP, buf_text(&path));
     }
     cr_expect_gt(pages_until_entry(about(ZK_HISTORY_LOG, "/", deepest)), 1);
