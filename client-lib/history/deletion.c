@@ -11,13 +11,30 @@
 
 /* Only the deletion of its lock shows that a queue item was finished, and the
  * locks are in a sibling of `entries`. */
-const char *deletion_search_path(const char *path, struct arena *arena)
+void deletion_widen_search(struct deletion *deletion, struct arena *arena)
 {
-    struct slice bytes = slice_from_text(path);
+    struct slice path = slice_from_text(deletion->path);
 
-    return slice_equal_text(path_name(bytes), "entries")
-               ? result_copy_string(path_parent(bytes), arena)
-               : path;
+    if (slice_equal_text(path_name(path), "entries")) {
+        deletion->search_path = result_copy_string(path_parent(path), arena);
+    }
+}
+
+/* Of a plan's queries, only those of this search have a since_time. */
+bool deletion_narrow_search(struct deletion *deletion,
+                            const struct corral_history_options *query,
+                            const struct corral_page *page)
+{
+    bool hidden =
+        deletion->search_path != deletion->path && query->since_time != 0 &&
+        query->next == NULL &&
+        (page->code == CORRAL_OK || page->code == CORRAL_NO_AUTH) &&
+        (page->entries_count == 0 || page->entries[0].zxid != query->at);
+
+    if (hidden) {
+        deletion->search_path = deletion->path;
+    }
+    return hidden;
 }
 
 static bool is_in_subtree(const struct deletion *deletion, const char *path)

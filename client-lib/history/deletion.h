@@ -22,10 +22,11 @@ struct deletion_txn {
     uint64_t name_balance;
 };
 
-/* The state of a search. The caller sets path and pause_ms, and zeroes the
- * other fields. */
+/* The state of a search. The caller sets both paths and pause_ms, and zeroes
+ * the other fields. */
 struct deletion {
-    const char *path; /* the root of the subtree */
+    const char *path;        /* the root of the subtree */
+    const char *search_path; /* the root of the queries */
     /* The longest pause between two deletions that are considered part of the
      * same recursive deletion. */
     int64_t pause_ms;
@@ -38,9 +39,15 @@ struct deletion {
     struct deletion_txn pending; /* the transaction that is being read */
 };
 
-/* Returns the root of the subtree whose history the search should examine. The
- * result is `path` itself, or is allocated from arena. */
-const char *deletion_search_path(const char *path, struct arena *arena);
+/* Moves search_path to the parent if the subtree may contain a queue's items.
+ * The new path is allocated from arena. */
+void deletion_widen_search(struct deletion *deletion, struct arena *arena);
+/* Reverses deletion_widen_search() if the page lacks the deletion at which the
+ * query starts, because the client may not read the parent. Returns true if the
+ * query must then be repeated. */
+bool deletion_narrow_search(struct deletion *deletion,
+                            const struct corral_history_options *query,
+                            const struct corral_page *page);
 /* Examines the next older change in the history. Returns false if the deletion
  * began after that change. Copies entries into arena. */
 bool deletion_trace_back(struct deletion *deletion,

@@ -30,7 +30,7 @@ struct plan_reader {
         deletion; /* the recursive deletion that the plan reverses */
     /* The path at or below which deletions are being searched, and the number
      * of rows whose deletions are still to be found. */
-    const char *search_path;
+    const char *counters_path;
     size_t deletions_wanted;
     bool searched_later; /* an undo has searched for later deletions */
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
@@ -45,21 +45,6 @@ static void fail_plan(struct plan_reader *job, int code, const char *reason)
 
 static void send_query(struct plan_reader *job, const char *path,
                        const char *next);
-static void handle_deletions_page(struct plan_reader *job,
-                                  const struct corral_page *page);
-
-/* Returns true if a search that was extended to the parent of the subtree does
- * not even show the deletion at which it starts. The client may then read only
- * the subtree. */
-static bool parent_is_hidden(const struct plan_reader *job,
-                             const struct corral_page *page)
-{
-    return job->handle_page == handle_deletions_page &&
-           job->search_path != job->path && job->question.next == NULL &&
-           (page->code == CORRAL_OK || page->code == CORRAL_NO_AUTH) &&
-           (page->entries_count == 0 ||
-            page->entries[0].zxid != job->question.at);
-}
 
 static void on_page(void *arg, const struct corral_page *page)
 {
@@ -70,8 +55,7 @@ static void on_page(void *arg, const struct corral_page *page)
         (page->notes & CORRAL_PAGE_VALUES_WITHHELD) == 0 &&
         (page->code == CORRAL_NO_NODE || page->code == CORRAL_NO_AUTH);
 
-    if (parent_is_hidden(job, page)) {
-        job->search_path = job->path;
+    if (deletion_narrow_search(&job->deletion, &job->question, page)) {
         send_query(job, job->path, NULL);
     } else if (page->code != CORRAL_OK && !about_node) {
         plan->out.chapters =
@@ -179,7 +163,7 @@ static void search_deletions(struct plan_reader *job, const char *path,
         .since_zxid = since,
         .depth = depth,
         .flags = CORRAL_HISTORY_ONLY_DELETED | flags};
-    job->search_path = path;
+    job->counters_path = path;
     job->handle_page = handle_counters_page;
     send_query(job, path, NULL);
 }
@@ -393,7 +377,7 @@ static void handle_counters_page(struct plan_reader *job,
             entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
     }
     if (page->next != NULL && job->deletions_wanted > 0) {
-        send_query(job, job->search_path, page->next);
+        send_query(job, job->counters_path, page->next);
     } else {
         fetch_missing_states(job);
     }
@@ -625,7 +609,7 @@ static void handle_deletions_page(struct plan_reader *job,
                !(finds_last && deletion->first != NULL);
     }
     if (more && page->next != NULL) {
-        send_query(job, job->search_path, page->next);
+        send_query(job, deletion->search_path, page->next);
         return;
     }
     deletion_end_transaction(deletion);
@@ -644,9 +628,9 @@ static void handle_deletions_page(struct plan_reader *job,
                                        ? cause->time - deletion->pause_ms
                                        : 1;
         if (finds_last && cause != NULL) {
-            job->search_path = deletion_search_path(job->path, plan->arena);
+            deletion_widen_search(deletion, plan->arena);
         }
-        send_query(job, job->search_path, NULL);
+        send_query(job, deletion->search_path, NULL);
     } else if (cause != NULL) {
         begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
@@ -690,7 +674,7 @@ static void handle_base_zxid_page(struct plan_reader *job,
                                             .moment = CORRAL_AT_ZXID,
                                             .at = page->zxid};
         job->handle_page = handle_deletions_page;
-        job->search_path = job->deletion.path = job->path;
+        job->deletion.search_path = job->deletion.path = job->path;
         send_query(job, job->path, NULL);
     } else {
         begin_revert(job, job->options.moment, job->options.at);
