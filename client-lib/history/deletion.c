@@ -3,6 +3,8 @@
  * uses what each transaction deleted. This file performs no I/O. */
 #include "client-lib/history/deletion.h"
 
+#include <string.h>
+
 #include "base/hash.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
@@ -113,6 +115,12 @@ bool deletion_trace_back(struct deletion *deletion,
     if (first != NULL) {
         if (entry->kind == CORRAL_ENTRY_GAP ||
             first->time - entry->time > deletion->pause_ms) {
+            return false;
+        }
+        /* The parent's earlier ACL may hide a part of the deletion. */
+        if (!inside && entry->kind == CORRAL_ENTRY_ACL_SET &&
+            strcmp(entry->path, deletion->search_path) == 0) {
+            deletion->search_path = deletion->path;
             return false;
         }
         if (entry->session != first->session) {

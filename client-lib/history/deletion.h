@@ -49,7 +49,8 @@ bool deletion_narrow_search(struct deletion *deletion,
                             const struct corral_history_options *query,
                             const struct corral_page *page);
 /* Examines the next older change in the history. Returns false if the deletion
- * began after that change. Copies entries into arena. */
+ * began after that change, or if search_path has changed and the search must
+ * continue from `first` with a new query. Copies entries into arena. */
 bool deletion_trace_back(struct deletion *deletion,
                          const struct corral_entry *entry, struct arena *arena);
 /* Updates deletion->first with the transaction that was being read. Must be

@@ -601,6 +601,7 @@ static void handle_deletions_page(struct plan_reader *job,
     struct deletion *deletion = &job->deletion;
     bool alone = job->question.depth == 0, more = true;
     bool finds_last = job->question.since_time == 0;
+    const char *searched = deletion->search_path;
     const struct corral_entry *cause;
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
@@ -617,7 +618,8 @@ static void handle_deletions_page(struct plan_reader *job,
     deletion->has_root |= alone && cause != NULL;
     if (alone ? job->options.depth != 0
               : cause != NULL &&
-                    (finds_last || (more && cause->zxid < job->question.at))) {
+                    (finds_last || deletion->search_path != searched ||
+                     (more && cause->zxid < job->question.at))) {
         /* Search the subtree for earlier deletions. Limit the search with
          * since_time if a deletion has already been found, because the server
          * would otherwise scan its entire history. */

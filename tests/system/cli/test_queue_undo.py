@@ -135,6 +135,15 @@ def test_revert_of_the_entries_needs_no_access_to_their_parent() -> None:
     equal(owner('queue', 'count', '/app/q'), '10\n')
 
 
+def test_revert_of_the_entries_covers_an_acl_change_of_their_parent() -> None:
+    owner('setacl', '/app/q', 'world:anyone:cdwa')
+    owner('delete', '/app/q/entries/entry-100-0000000000')
+    owner('setacl', '/app/q', 'world:anyone:cdrwa')
+    delete_in_batches(1, '/app/q/entries')
+    owner('revert', '--yes', '--deleted', '/app/q/entries')
+    equal(owner('queue', 'count', '/app/q'), '10\n')
+
+
 def test_revert_covers_a_batch_that_deleted_the_locks_of_other_jobs() -> None:
     with zkwire.open_session(server.address, 'owner:secret') as conn:
         for job in range(2):
