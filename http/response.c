@@ -145,9 +145,13 @@ static void write_response_head(struct http_request *request, int status,
         conn->closing = true;
     } else if (length < 0) {
         request->chunked = true;
-        /* A client stops a long-lived request by disconnecting, but Chromium
-         * may first read on for 5 seconds in order to reuse the connection. */
-        conn->closing |= request->long_lived;
+        /* A client stops a long-lived request or a recursive deletion by
+         * disconnecting, but Chromium may first read on for 5 seconds in order
+         * to reuse the connection. Most deletions are short, so only a script
+         * in a browser loses its connection after one. */
+        conn->closing |= request->long_lived ||
+                         (request->head.method == HTTP_DELETE &&
+                          http_header(request, CSRF_TOKEN_HEADER) != NULL);
         buf_append_text(&out, "Transfer-Encoding: chunked\r\n");
     }
     if (conn->closing) {

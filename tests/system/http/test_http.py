@@ -291,6 +291,16 @@ def test_a_large_subtree_can_be_searched_exported_and_deleted() -> None:
     equal(web('HEAD', '/v1/node/big').status, 404)
 
 
+def test_a_browser_cannot_reuse_the_connection_of_a_deletion() -> None:
+    """A browser disconnects from such a request as soon as it is canceled."""
+    token = web('GET', '/v1').json['token']
+    for headers, expected in ({}, None), ({'Corral_Token': token}, 'close'):
+        cli('create', '/brief')
+        with web.open('DELETE', '/v1/tree/brief', **headers) as answer:
+            assert b'"done":true' in answer.read()
+            equal(answer.getheader('Connection'), expected)
+
+
 def test_a_trailing_slash_does_not_delete_the_parent() -> None:
     cli('create', '-p', '/tenants/one')
     equal(web('DELETE', '/v1/tree/tenants/').status, 400)
