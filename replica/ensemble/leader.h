@@ -9,6 +9,7 @@
 #include "proto/server_id.h"
 #include "proto/store_op.h"
 #include "replica/clients/conns.h"
+#include "replica/tenants/fair_queue.h"
 #include "znode/prep.h"
 
 /* A barrier orders a reply that has no log record (a rejection, a sync or a
@@ -59,6 +60,7 @@ struct forwarder {
     size_t bytes;         /* The total size of the waiting requests. */
     struct waiter waiter;
     struct source source;
+    struct contention identities; /* Those that the learner has reported. */
 };
 struct learner_queue {
     /* Indexed by server ID. An entry is NULL until it is needed. */

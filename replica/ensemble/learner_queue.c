@@ -3,6 +3,11 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
+/* A learner with several active identities is charged for only this fraction
+ * of a large write, because all of them wait while the deficit lasts. The
+ * learner itself charges the write's author for applying the write. */
+#define SHARED_PART 4
+
 void learner_queue_init(struct replica *r)
 {
     ring_init(&r->learners.barriers, sizeof(struct barrier));
@@ -30,10 +35,14 @@ struct forwarder *learner_queue_forwarder(struct replica *r, uint64_t server_id)
 
 void learner_queue_charge(struct replica *r, uint64_t server_id, uint64_t units)
 {
-    if (server_id <= SERVER_ID_MAX &&
-        r->learners.forwarders[server_id] != NULL) {
-        source_charge(r, &r->learners.forwarders[server_id]->source,
-                      WAIT_CAPACITY, units);
+    struct forwarder *forwarder =
+        server_id <= SERVER_ID_MAX ? r->learners.forwarders[server_id] : NULL;
+
+    if (forwarder != NULL) {
+        bool shared = r->now_ms < forwarder->identities.until_ms;
+
+        source_charge(r, &forwarder->source, WAIT_CAPACITY,
+                      shared ? units / SHARED_PART : units);
     }
 }
 

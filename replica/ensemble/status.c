@@ -194,7 +194,7 @@ void status_on_message(struct replica *r, uint64_t server_id,
     const size_t size = PEER_STATUS_OWNED_SIZE;
     struct origin origin = {.id = server_id};
 
-    identities_on_status(r, msg);
+    identities_on_status(r, server_id, msg);
     if (msg->observer == 0) {
         r->space.reported[zab_member_index(r->zab, server_id)] =
             msg->status.tree_memory_max;

@@ -117,7 +117,8 @@ void identity_mark_active(struct replica *r, struct client_identity *identity,
 void identities_fill_status(const struct replica *r, struct peer_msg *msg);
 void identities_reset_status(struct replica *r);
 /* Records the identities that a learner has reported in a STATUS message. */
-void identities_on_status(struct replica *r, const struct peer_msg *msg);
+void identities_on_status(struct replica *r, uint64_t server_id,
+                          const struct peer_msg *msg);
 /* Tells a learner in a DIGEST message whether identities are competing. */
 void identities_fill_digest(const struct replica *r, struct peer_msg *msg);
 /* Applies the limits that the leader has requested in a DIGEST message. */

@@ -213,7 +213,8 @@ void identities_reset_status(struct replica *r)
     r->identities.writes.for_status = IDENTITY_NONE;
 }
 
-void identities_on_status(struct replica *r, const struct peer_msg *msg)
+void identities_on_status(struct replica *r, uint64_t server_id,
+                          const struct peer_msg *msg)
 {
     uint64_t writer = msg->status.writer == IDENTITY_NONE ? msg->status.identity
                                                           : msg->status.writer;
@@ -222,6 +223,8 @@ void identities_on_status(struct replica *r, const struct peer_msg *msg)
     if (writer != STATUS_NO_WRITER) {
         record_activity(r, &r->identities.writes, writer);
     }
+    record_activity(r, &learner_queue_forwarder(r, server_id)->identities,
+                    msg->status.identity);
 }
 
 void identities_fill_digest(const struct replica *r, struct peer_msg *msg)

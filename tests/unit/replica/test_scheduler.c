@@ -181,7 +181,7 @@ Test(replica_scheduler, forwarded_writes_do_not_each_wait_for_a_large_multi)
 /* With room for one proposal, sends two large multis to the leader, and
  * forwards 20 writes, four of them during the first multi. Returns the
  * number of transactions between the two multis. */
-static zxid_t forwarded_between_multis(bool large)
+static zxid_t forwarded_between_multis(bool large, uint64_t identity)
 {
     static struct peers peers;
     const struct client_request write = request_set("/", "", -1);
@@ -196,6 +196,9 @@ static zxid_t forwarded_between_multis(bool large)
     session = peers_session(&peers, 2, 1);
     local = rig_connect(&peers.rig);
     rig_make(&peers.rig, local, "/own", "");
+    peers_say(
+        &peers, 2,
+        &(struct peer_msg){.type = PEER_STATUS, .status.identity = identity});
     peers_by_hand(&peers);
     first = zab_next_zxid(peers.rig.replica->zab);
     for (int i = 0; i < 2; i++) {
@@ -221,12 +224,20 @@ static zxid_t forwarded_between_multis(bool large)
 Test(replica_scheduler,
      many_small_forwarded_writes_run_between_two_large_multis)
 {
-    cr_expect_eq(forwarded_between_multis(false), 20);
+    cr_expect_eq(forwarded_between_multis(false, IDENTITY_NONE), 20);
 }
 
 Test(replica_scheduler, local_and_forwarded_large_multis_alternate)
 {
-    cr_expect_eq(forwarded_between_multis(true), 1);
+    cr_expect_eq(forwarded_between_multis(true, IDENTITY_NONE), 1);
+}
+
+Test(replica_scheduler, a_learner_with_several_identities_gets_more_turns)
+{
+    zxid_t multis = forwarded_between_multis(true, IDENTITY_SEVERAL);
+
+    cr_expect_gt(multis, 1);
+    cr_expect_leq(multis, 4);
 }
 
 Test(replica_scheduler, forwarding_servers_take_turns)
