@@ -9,7 +9,8 @@
  * it began. Such work is added to the deficit of its source, which then skips
  * one turn for each quantum. A skipped turn also ends the turn of the resource,
  * so that the server's own tasks catch up too. If no other work is waiting, the
- * deficit therefore disappears at once.
+ * deficit therefore disappears at once. A learner with several active
+ * identities is charged only a fraction (ensemble/learner_queue.c).
  *
  * Applying a transaction and preparing a multi are atomic. No other task runs
  * until such work is complete. */

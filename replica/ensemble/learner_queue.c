@@ -4,7 +4,7 @@
 #include "replica/replica_internal.h"
 
 /* A learner with several active identities is charged for only this fraction
- * of a large write, because all of them wait while the deficit lasts. The
+ * of a large write, because no identity can write while the deficit lasts. The
  * learner itself charges the write's author for applying the write. */
 #define SHARED_PART 4
 
