@@ -249,13 +249,12 @@ bool access_allowed_to_ancestors(struct query_context *query,
         state = index_latest_node(index, path, &node);
         if (state == NODE_EXISTS && node.acl_zxid < ref.position.zxid) {
             since = node.acl_zxid > since ? node.acl_zxid : since;
-        } else if (state == NODE_DELETED && resumable &&
-                   node.acl_zxid < ref.position.zxid) {
-            /* The ancestors of a changed znode existed during the change, so
-             * the last ACL applied then. This avoids a search of the index. */
-            since = UINT64_MAX;
-        } else if (index_node_at(index, path, ref.position, &node) ==
-                   NODE_EXISTS) {
+        } else if ((state == NODE_DELETED && resumable &&
+                    node.acl_zxid < ref.position.zxid) ||
+                   index_node_at(index, path, ref.position, &node) ==
+                       NODE_EXISTS) {
+            /* The ancestors of a changed znode existed during the change. An
+             * older last ACL therefore applied then, and needs no search. */
             since = UINT64_MAX;
         } else {
             return false;
