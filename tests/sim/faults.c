@@ -232,7 +232,9 @@ static void corrupt_digests(struct sim *sim, struct prng *prng)
     }
     inspect_point(server->replica, &point);
     sim->differing = server->id;
-    sim->differs_after = point.zxid;
+    /* Digests that the server sent before a restart may still be in transit. */
+    sim->differs_after =
+        point.zxid > server->digest_sent ? point.zxid : server->digest_sent;
     sim->events++;
     sim_trace(sim, server->id, "! its digests differ from now on");
 }

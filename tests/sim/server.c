@@ -218,6 +218,9 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
                                        e->message.request.session_id,
                                        blob_bytes(e->message.payloads[0]));
             }
+            if (e->message.type == PEER_DIGEST) {
+                server->digest_sent = e->message.zxid;
+            }
             damage_on_message(sim, server, &e->message);
             checker_sent(sim->checker, server->id, e);
             sim_peer_send_effect(sim, server, e, index);
