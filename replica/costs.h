@@ -6,6 +6,8 @@
 /* The budget of one step, which takes about a millisecond. The field
  * slice_units of replica_config overrides it. */
 #define SLICE_UNITS 4000
+/* The default of replica_config.flight_bytes. */
+#define FLIGHT_BYTES 1024
 
 #define COST_FRAME 4         /* handles a small request */
 #define COST_RESUME 1        /* resumes a waiter, or skips a turn */

@@ -32,9 +32,6 @@
 #define FLIGHT_MS 2
 /* Replaces FLIGHT_WRITES for a sole writer. */
 #define FLIGHT_WRITES_SOLE_WRITER 1024U
-/* A write counts as one more write toward the in-flight limit for every
- * FLIGHT_BYTES of its size. */
-#define FLIGHT_BYTES 1024
 /* A recursive delete is a small request that can cause much work. It counts as
  * one more write for every FLIGHT_REMOVALS znodes that it may delete. */
 #define FLIGHT_REMOVALS 8U
@@ -321,7 +318,7 @@ void identity_write_sent(struct replica *r, const struct conn *conn,
 {
     wait->identity = conn->identity;
     wait->sent_ms = (uint32_t)r->now_ms;
-    wait->weight = 1 + wait->bytes / FLIGHT_BYTES +
+    wait->weight = 1 + wait->bytes / r->config.flight_bytes +
                    wait->removals_max / FLIGHT_REMOVALS +
                    (conn->outstanding == 0 ? FLIGHT_SOCKET : 0);
     conn->identity->refs++;

@@ -83,6 +83,7 @@ static size_t frame_bytes(unsigned scale)
 void load_scale_config(unsigned scale, struct replica_config *config)
 {
     config->slice_units = SLICE_UNITS / scale;
+    config->flight_bytes = FLIGHT_BYTES / scale;
     config->frame_size_max = (uint32_t)frame_bytes(scale);
     config->reply_size_max = (uint32_t)(REPLY_BYTES / scale + ID_BYTES);
     config->zab.history_bytes_max = (uint32_t)(FRAME_BYTES / scale);
