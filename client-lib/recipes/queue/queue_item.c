@@ -2,11 +2,11 @@
  * finished or returned. An item is locked by creating an ephemeral lock znode
  * of the same name under `taken`.
  *
- * A successor's lock znode has the same name, so every write relies on a read
- * of the lock znode. After an interruption, the item reads that znode again,
- * and queue_item_advance() then continues the current step. When the session is
- * presumed lost, a pending finish or return fails, and the item cleans up in
- * the background. */
+ * A successor's lock znode has the same name, so every write either follows a
+ * read of the lock znode or checks its czxid. After an interruption, the item
+ * reads that znode again, and queue_item_advance() then continues the current
+ * step. When the session is presumed lost, a pending finish or return fails,
+ * and the item cleans up in the background. */
 #include "client-lib/recipes/queue/queue_item.h"
 
 #include <inttypes.h>
