@@ -256,7 +256,7 @@ class Site(contextlib.ExitStack):
             self.servers[0].wait_until(lambda: self.watch_count() > watches,
                                        'the watch', 60)
             self.change()
-            return process.communicate()[0]
+            return process.communicate(timeout=180)[0]
         status, output, errors = self.cli.result(*words, stdin=body)
         assert status == 0, (words, errors)
         return output
