@@ -234,7 +234,8 @@ static bool rollback_is_covered(const struct sim *sim,
            all_voters_of(sim, committed, server->number, is_intact) &&
            all_voters_of(sim, &own, server->number, is_intact) &&
            !is_sole_quorum(sim, &own, server) &&
-           !is_sole_quorum(sim, committed, server);
+           !is_sole_quorum(sim, committed, server) &&
+           !server->rollback.was_sole_quorum;
 }
 
 /* Returns true if the server's zoo.cfg lists only voters without data, which
@@ -301,6 +302,10 @@ void damage_update(struct sim *sim)
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         struct server *server = server_of(sim, id);
 
+        if (server->rollback.copy != NULL &&
+            is_sole_quorum(sim, checker_members(sim->checker), server)) {
+            server->rollback.was_sole_quorum = true;
+        }
         if (server->rollback.is_outdated && server->serving) {
             server->rollback.is_outdated = false;
             if (owed) {
@@ -379,6 +384,8 @@ static void copy_disk(struct sim *sim, struct server *server, struct prng *prng)
     server->rollback.copy = copy;
     server->rollback.number = server->number;
     server->rollback.data_id = server->data_id;
+    /* An earlier rollback may still await its repair. */
+    server->rollback.was_sole_quorum &= server->rollback.is_outdated;
     checker_disk_copied(sim->checker, server->id);
     sim->damage.copied = server->id;
     /* A rollback is dangerous only if another voter lacks the same writes. */
@@ -401,6 +408,7 @@ static void revert_disk(struct sim *sim, struct server *server, bool polite)
     checker_disk_reverted(sim->checker, server->id);
     server->data_id = rollback->data_id;
     *rollback = (struct rollback){.is_outdated = true,
+                                  .was_sole_quorum = rollback->was_sole_quorum,
                                   .expired_waits = count_expired_waits(sim)};
     server_start(sim, server);
     if (sim->damage.stopped != 0) {

@@ -130,6 +130,9 @@ struct rollback {
     uint64_t data_id;
     /* True from a rollback until the server serves clients again. */
     bool is_outdated;
+    /* True if the server has been a quorum by itself since the copy was made.
+     */
+    bool was_sole_quorum;
     uint64_t expired_waits; /* in the whole ensemble, before the rollback */
 };
 
