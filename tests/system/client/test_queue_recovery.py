@@ -51,7 +51,8 @@ def test_failing_and_crashing_commands_use_up_their_attempts(
     wait_for(lambda: not children(zk, path + '/taken'), 'the unlocked item')
     status, out, err = cli.result(*take, '--', 'sh')
     equal((status, out.split()), (121, b'b1 b2 c1 c2 good'.split()))
-    assert b'moved item entry-100-0000000000 to' in err, err
+    assert ('moved item entry-100-0000000000 to %s/failed under a new name'
+            % path).encode() in err, err
     equal(children(zk, path + '/entries'), [])
     cli('queue', 'take', '--repeat', '--wait', '0s', path + '/failed', '--',
         CORRAL, 'queue', 'put', path, '-f', '-',

@@ -445,8 +445,10 @@ static void report_failed_item(void *arg, int code, const char *name)
     const char *path = worker->args->words[0];
 
     if (code == CORRAL_OK) {
-        cli_notice(worker->cli, "moved item %s to %s/failed", name,
-                   strcmp(path, "/") == 0 ? "" : path);
+        cli_notice(worker->cli,
+                   "moved item %s to %s/failed under a new name (use "
+                   "'corral recipe' to list the failed items)",
+                   name, strcmp(path, "/") == 0 ? "" : path);
     } else {
         cli_notice(
             worker->cli,
