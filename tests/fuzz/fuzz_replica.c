@@ -545,6 +545,7 @@ static void choose_config(struct run *run, unsigned scale)
         .checkpoint_ms = 1000,
     };
     load_scale_config(scale, config);
+    config->flight_bytes = 0; /* Keep deep pipelines of small writes. */
     config->zab.proposals_inflight_max = one_in(run, 4) ? 2 : 1000;
     config->zab.counter_max = one_in(run, 8) ? 16 : 0;
     config->zab.snap_missing_min = choose(run, 2);

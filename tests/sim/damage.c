@@ -27,6 +27,7 @@ void damage_reset(struct sim *sim)
 
         disk_destroy(server->rollback.copy);
         server->rollback = (struct rollback){0};
+        server->digest_sent = 0;
     }
     sim->damage = (struct damage){0};
     sim->differing = 0;

@@ -218,7 +218,8 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
                                        e->message.request.session_id,
                                        blob_bytes(e->message.payloads[0]));
             }
-            if (e->message.type == PEER_DIGEST) {
+            if (e->message.type == PEER_DIGEST &&
+                e->message.zxid > server->digest_sent) {
                 server->digest_sent = e->message.zxid;
             }
             damage_on_message(sim, server, &e->message);

@@ -189,7 +189,7 @@ struct server {
     int64_t due_ms; /* of the EVENT_DUE that was scheduled last */
     bool space_told, space_low_told;
     uint64_t started_us;
-    /* The zxid of the last digest that this machine sent, even before a
+    /* The highest zxid of a digest that this machine sent, even before a
      * restart. */
     zxid_t digest_sent;
     enum zab_role role_traced;
