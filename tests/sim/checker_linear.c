@@ -17,10 +17,11 @@ static void check_expiry(struct clients *clients, const struct client *client,
 {
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t timeout_us = (uint64_t)client->timeout_ms * SIM_MS;
-    /* The last reply may be the one that the diverged server did not report. */
+    /* A diverged server reports neither its last replies nor those that it
+     * sends before it has reloaded its data. */
     bool lost = client->touched_server == clients->diverged_server &&
-                client->touched_us <= clients->diverged_us &&
-                clients->diverged_us - client->touched_us <= timeout_us / 3;
+                client->touched_us + timeout_us / 3 >= clients->diverged_us &&
+                client->touched_us <= clients->reloaded_us;
     /* The leader may drop a removed server even while the clients rest. */
     uint64_t recent_us = sim_is_member(clients->sim, client->touched_server)
                              ? timeout_us * 2 / 3

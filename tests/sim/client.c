@@ -572,6 +572,15 @@ void clients_note_divergence(struct clients *clients, unsigned server)
 {
     clients->diverged_server = server;
     clients->diverged_us = sim_now_us(clients->sim);
+    clients->reloaded_us = UINT64_MAX;
+}
+
+void clients_note_load(struct clients *clients, unsigned server)
+{
+    if (server == clients->diverged_server &&
+        clients->reloaded_us == UINT64_MAX) {
+        clients->reloaded_us = sim_now_us(clients->sim);
+    }
 }
 
 bool clients_settled(const struct clients *clients)

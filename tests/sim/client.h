@@ -63,6 +63,9 @@ void clients_rest(struct clients *clients, bool resting);
  * pings that the server has not reported yet, and it can happen during the rest
  * because digests are compared only periodically. */
 void clients_note_divergence(struct clients *clients, unsigned server);
+/* Records that a server has loaded its data, after which a diverged server
+ * reports pings again. */
+void clients_note_load(struct clients *clients, unsigned server);
 /* The tree must have everything that was acknowledged, and nothing that was not
  * written. */
 void clients_check_tree(struct clients *clients, const struct tree *tree);

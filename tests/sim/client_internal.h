@@ -296,6 +296,8 @@ struct clients {
     /* The kind of write that this run prefers, if it is a valid write_kind. */
     unsigned focus;
     uint64_t diverged_us; /* when a server last gave up its data, or 0 */
+    /* When that server reloaded its data, or UINT64_MAX until then. */
+    uint64_t reloaded_us;
     unsigned diverged_server;
     bool winding, resting, read_only, syncs_much, sasl;
     bool upgrades; /* local sessions are upgraded when they create ephemerals */

@@ -199,6 +199,8 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             inspections_check_line(sim, e->log.text);
             if (strcmp(e->log.event, "diverged") == 0) {
                 faults_diverged(sim, server);
+            } else if (strcmp(e->log.event, "loaded") == 0) {
+                clients_note_load(sim->clients, server->id);
             } else if (strcmp(e->log.event, "diverged_hand_over") == 0) {
                 sim_count(sim, "leaders that were outvoted on their data");
             }
