@@ -98,7 +98,7 @@ export class Fences {
         this.body = h("div");
         this.element = h("section", { class: "page", "aria-label": "Subtree ACLs" },
             h("h1", {}, "Subtree ACLs"),
-            h("p", { class: "hint" }, "A subtree ACL (a “fence” in the CLI) protects a "
+            h("p", { class: "hint" }, "A subtree ACL protects a "
                 + "znode and all of its descendants. A request must be allowed by both the "
                 + "subtree ACL and the znode’s own ACL. In dry-run mode, requests are "
                 + "counted instead of denied."),
