@@ -144,6 +144,7 @@ void clients_outlive(struct clients *clients, struct model *model)
 {
     clients_attach(clients, model);
     clients->seen = 0;
+    clients->reloaded_us = 0; /* An empty server does not log a load. */
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
