@@ -15,6 +15,7 @@ static struct zab *zab;
 static struct peer_msg vote; /* The last VOTE that this server sent. */
 static zxid_t checkpoint;    /* The zxid that the fake store reports. */
 static uint32_t restart_wait;
+static bool joins; /* The joinEnsemble setting. */
 
 static void step(const struct zab_input *input)
 {
@@ -52,6 +53,8 @@ static void start_server(const struct members *members, bool of_record)
                                 .ticks_leader_timeout = 35,
                                 .ticks_restart_wait = restart_wait,
                                 .proposals_inflight_max = 16,
+                                .members_of_record = joins,
+                                .joins = joins,
                                 .members_change = true};
     struct durable_state durable = {.epoch_accepted = 2,
                                     .epoch_current = 2,
@@ -151,6 +154,31 @@ Test(zab_election_members, sole_voter_stops_only_for_a_committed_later_record)
     cr_assert_eq(zab_competing_leader(zab), 1);
     cr_assert_eq(vote.vote.state, PEER_LOOKING);
     cr_assert_eq(vote.vote.candidate, 0);
+    zab_destroy(zab);
+}
+
+/* The server has data but no membership record, for example after an
+ * interrupted synchronization. Its zoo.cfg lists no other server. */
+Test(zab_election_members, joining_server_is_not_a_sole_voter)
+{
+    struct member self = {.id = SELF, .weight = 1};
+    const struct peer_msg msg = {
+        .type = PEER_VOTE,
+        .epoch = 3,
+        .vote = {.candidate = 1,
+                 .round = 1,
+                 .state = PEER_ESTABLISHED,
+                 .members = zxid_make(2, 10),
+                 .members_committed = zxid_make(2, 10)}};
+
+    joins = true;
+    begin_with(&(struct members){.now = {&self, 1}}, false);
+    link_to(1, true);
+    step(&(struct zab_input){
+        .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg});
+    cr_assert_eq(zab_competing_leader(zab), 0);
+    cr_assert_eq(vote.vote.state, PEER_FOLLOWING);
+    cr_assert_eq(vote.vote.candidate, 1);
     zab_destroy(zab);
 }
 
