@@ -686,8 +686,8 @@ zxid_t members_committed_record_zxid(const struct zab *zab)
 bool members_is_sole_voter(const struct zab *zab)
 {
     return members_has_single_voter(zab) && zab->peers[zab->self].voter &&
-           !zab_is_recovering(zab) && !members_is_joining(zab) &&
-           !zab->is_observer_master;
+           !zab_is_recovering(zab) && !zab->is_observer_master &&
+           (!members_is_joining(zab) || zab->config.standalone);
 }
 
 bool zab_is_quorum(const struct zab *zab, uint64_t members)

@@ -16,6 +16,7 @@ static struct peer_msg vote; /* The last VOTE that this server sent. */
 static zxid_t checkpoint;    /* The zxid that the fake store reports. */
 static uint32_t restart_wait;
 static bool joins; /* The joinEnsemble setting. */
+static bool standalone;
 
 static void step(const struct zab_input *input)
 {
@@ -55,6 +56,7 @@ static void start_server(const struct members *members, bool of_record)
                                 .proposals_inflight_max = 16,
                                 .members_of_record = joins,
                                 .joins = joins,
+                                .standalone = standalone,
                                 .members_change = true};
     struct durable_state durable = {.epoch_accepted = 2,
                                     .epoch_current = 2,
@@ -157,9 +159,9 @@ Test(zab_election_members, sole_voter_stops_only_for_a_committed_later_record)
     zab_destroy(zab);
 }
 
-/* The server has data but no membership record, for example after an
- * interrupted synchronization. Its zoo.cfg lists no other server. */
-Test(zab_election_members, joining_server_is_not_a_sole_voter)
+/* Starts a server with joinEnsemble and with data, but without a membership
+ * record. Its zoo.cfg lists no other server. It then hears of a leader. */
+static void meet_leader_while_joining(void)
 {
     struct member self = {.id = SELF, .weight = 1};
     const struct peer_msg msg = {
@@ -172,13 +174,29 @@ Test(zab_election_members, joining_server_is_not_a_sole_voter)
                  .members_committed = zxid_make(2, 10)}};
 
     joins = true;
-    begin_with(&(struct members){.now = {&self, 1}}, false);
+    start_server(&(struct members){.now = {&self, 1}}, false);
     link_to(1, true);
     step(&(struct zab_input){
         .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg});
+}
+
+/* An interrupted synchronization can leave a server in this state. */
+Test(zab_election_members, joining_server_is_not_a_sole_voter)
+{
+    meet_leader_while_joining();
     cr_assert_eq(zab_competing_leader(zab), 0);
     cr_assert_eq(vote.vote.state, PEER_FOLLOWING);
     cr_assert_eq(vote.vote.candidate, 1);
+    zab_destroy(zab);
+}
+
+/* The disk has reverted to the time before the ensemble grew. */
+Test(zab_election_members, standalone_server_stops_even_if_configured_to_join)
+{
+    standalone = true;
+    meet_leader_while_joining();
+    cr_assert_eq(zab_competing_leader(zab), 1);
+    cr_assert_eq(vote.vote.state, PEER_LOOKING);
     zab_destroy(zab);
 }
 
