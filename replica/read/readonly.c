@@ -21,6 +21,14 @@ static bool is_cut_off(const struct replica *r)
             reason.code == WAIT_CODE_JOIN_NOT_ADDED);
 }
 
+/* Returns true if a joining server has not applied a membership record yet. Its
+ * tree may be empty, or may not be a copy of the ensemble's data. */
+static bool is_joining(const struct replica *r)
+{
+    return r->config.zab.joins && r->members.record.payload == NULL &&
+           r->members.static_record.payload == NULL;
+}
+
 /* Returns true if read-only mode can start now. A server without committed data
  * never enters it. */
 static bool can_enter_read_only(const struct replica *r)
@@ -29,7 +37,7 @@ static bool can_enter_read_only(const struct replica *r)
            !r->load.tree_outdated && zab_has_tree(r->zab) &&
            zab_tree_is_committed(r->zab) && zab_epoch(r->zab) != 0 &&
            r->now_ms - r->service.leaderless_since_ms >= AFTER_MS &&
-           !is_cut_off(r);
+           !is_cut_off(r) && !is_joining(r);
 }
 
 /* Closes read-only connections that have been idle for their session timeout,

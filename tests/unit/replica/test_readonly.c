@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 static struct peers peers;
@@ -82,6 +83,14 @@ Test(replica_readonly, mode_is_off_unless_configured)
     cr_assert_not(rig->accepting);
     client = open(true);
     rig_expect(client, "");
+}
+
+Test(replica_readonly, joining_server_without_a_record_serves_nobody)
+{
+    lose_leader(0);
+    rig->replica->config.zab.joins = true;
+    peers_pass(&peers, 3000);
+    cr_assert_not(rig->accepting);
 }
 
 Test(replica_readonly, reads_are_served_and_writes_are_rejected)
