@@ -179,11 +179,11 @@ static void report_stall(struct watchdog *watchdog,
     if (watched == &watchdog->loop_watched) {
         crash_record_set_hung(true);
     }
+    (void)atomic_fetch_add(&watchdog->stalls, 1);
     log_event(fatal ? LOG_ERROR : LOG_WARN, "stalled",
               "what=%s ms=%lld state=%s", watched->name,
               (long long)watchdog->limit_ms, describe_stall(&watched->stall));
     watched->stall = (struct stall){.reported = true};
-    (void)atomic_fetch_add(&watchdog->stalls, 1);
     if (fatal) {
         log_flush();
         abort();
