@@ -75,6 +75,12 @@ bool members_is_joining(const struct zab *zab)
     return members_record_zxid(zab) == 0 && zab->config.joins;
 }
 
+/* Returns true if the rule Joining prevents this server from leading. */
+static bool joining_forbids_leading(const struct zab *zab)
+{
+    return members_is_joining(zab) && !zab->config.standalone;
+}
+
 bool members_excludes(const struct zab *zab, const struct zab_peer *peer)
 {
     return peer->sync.excluded || (zab->config.members_only && !peer->named);
@@ -262,7 +268,7 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
      * docs/internals/zab.md). As leader, it would count votes by its configured
      * member list, which may contain only a few of the members. It could then
      * form a quorum alone or with another new server. */
-    if (members_is_joining(zab) && !zab->config.standalone) {
+    if (joining_forbids_leading(zab)) {
         summary.electable &= ~zab_bit(zab->self);
     }
     zab->non_members = 0;
@@ -687,7 +693,7 @@ bool members_is_sole_voter(const struct zab *zab)
 {
     return members_has_single_voter(zab) && zab->peers[zab->self].voter &&
            !zab_is_recovering(zab) && !zab->is_observer_master &&
-           (!members_is_joining(zab) || zab->config.standalone);
+           !joining_forbids_leading(zab);
 }
 
 bool zab_is_quorum(const struct zab *zab, uint64_t members)
