@@ -344,6 +344,8 @@ static void finish(void)
                   w->index);
             events += w->events[i];
         }
+    }
+    for (struct watcher *w = watchers; w < watchers + WATCHERS; w++) {
         require(w->order == watchers[w->only_slow ? WATCHERS - 1 : 0].order,
                 "watcher %d received the events in another order", w->index);
     }
