@@ -1,6 +1,7 @@
 """What every server under test has in common, whether it is a standalone
 corrald, a member of an ensemble, or Apache ZooKeeper."""
 
+import collections
 import os
 import re
 import signal
@@ -15,10 +16,18 @@ from harness.checks import ServerFailed, wait_for
 from harness.programs import CORRAL
 
 
+_recent_ports: 'collections.deque[int]' = collections.deque(maxlen=64)
+
+
 def free_port() -> int:
-    with socket.socket() as s:
-        s.bind(('127.0.0.1', 0))
-        return int(s.getsockname()[1])
+    """Skips the latest results, on which the caller may not listen yet."""
+    while True:
+        with socket.socket() as s:
+            s.bind(('127.0.0.1', 0))
+            port = int(s.getsockname()[1])
+        if port not in _recent_ports:
+            _recent_ports.append(port)
+            return port
 
 
 def listens(address: Tuple[str, int]) -> bool:
