@@ -336,13 +336,17 @@ static int log_refusal(enum start_refusal refusal, const struct store *store)
 
 /* Changes the store and logs as the plan requires. Returns 0 if the server may
  * start. */
-static int carry_out_plan(const struct start_plan *plan, struct store *store)
+static int carry_out_plan(const struct start_plan *plan, uint64_t my_id,
+                          struct store *store)
 {
-    if (plan->clears_server_id && store_clear_server_id(store) != 0) {
+    if (plan->clears_server_id && store_set_server_id(store, 0) != 0) {
         return log_start_failure(store_failure(store));
     }
     if (plan->refusal != START_ALLOWED) {
         return log_refusal(plan->refusal, store);
+    }
+    if (plan->becomes_member && store_set_server_id(store, my_id) != 0) {
+        return log_start_failure(store_failure(store));
     }
     if (plan->migration == START_IGNORE_SOURCES_OTHER_DATA) {
         log_event(LOG_WARN, "migrate_not",
@@ -394,7 +398,7 @@ int boot_open(const struct config *config, struct membership *membership,
     membership_plan_start(membership, config, *store,
                           previous->store != NULL ? previous->cluster_id : NULL,
                           &plan);
-    err = carry_out_plan(&plan, *store);
+    err = carry_out_plan(&plan, config->my_id, *store);
     if (err != 0) {
         store_close(*store);
         return err;

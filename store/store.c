@@ -70,9 +70,9 @@ uint64_t store_server_id(const struct store *store)
     return store->state.server_id;
 }
 
-int store_clear_server_id(struct store *store)
+int store_set_server_id(struct store *store, uint64_t id)
 {
-    store->state.server_id = 0;
+    store->state.server_id = id;
     store->state.flags &= ~STATE_STANDALONE;
     return state_write(&store->fs, &store->state);
 }

@@ -131,8 +131,9 @@ bool store_log_is_outdated(const struct store *store);
 zxid_t store_log_first(const struct store *store);
 /* Returns the ID of the ensemble member that the data belongs to, or 0. */
 uint64_t store_server_id(const struct store *store);
-/* Records that the data belongs to no ensemble member. Returns 0 or ERR_IO. */
-int store_clear_server_id(struct store *store);
+/* Records the ensemble member that the data belongs to, or no member if id is
+ * 0. Returns 0 or ERR_IO. */
+int store_set_server_id(struct store *store, uint64_t id);
 /* Returns the state that the store shares with the history thread. The result
  * is valid until the store is closed. */
 struct chapters *store_chapters(struct store *store);

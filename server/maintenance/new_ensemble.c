@@ -494,7 +494,7 @@ static int write_all_changes(struct recovery_run *recovery)
     err = new_ensemble_plan_write(&recovery->plan, &store, clock_wall_ms(),
                                   random, &recovery->result);
     if (err == 0 && !recovery->plan.writes_members) {
-        err = store_clear_server_id(recovery->store);
+        err = store_set_server_id(recovery->store, 0);
     }
     if (err != 0) {
         const char *failure = store_failure(recovery->store);

@@ -136,6 +136,9 @@ struct start_plan {
     bool clears_server_id;
     enum start_refusal refusal;
     /* The other fields are valid only with START_ALLOWED. */
+    /* The server runs as a member of an ensemble although it lists only itself.
+     * The caller must store the server ID. */
+    bool becomes_member;
     enum relocation relocation;
     enum start_migration migration;
     /* These fields go to struct replica_config and struct zab_config. */

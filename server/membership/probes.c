@@ -277,6 +277,7 @@ void membership_plan_start(struct membership *membership,
     }
     if (plan->refusal == START_ALLOWED) {
         membership->follows_sources = plan->migration == START_FOLLOW_SOURCES;
+        membership->ensemble |= plan->becomes_member;
         if (record != NULL && plan->relocation == RELOCATION_UNCONFIRMED) {
             adopt_recorded_address(membership, config, record);
         }

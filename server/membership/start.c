@@ -169,6 +169,12 @@ static bool may_adopt_address(struct decision *decision)
 
 /* ---- refusals ---- */
 
+static bool is_empty(const struct durable_state *durable)
+{
+    return durable->epoch_current == 0 && durable->zxid_last == 0 &&
+           durable->zxid_checkpoint == 0;
+}
+
 bool start_has_other_identity(uint64_t my_id, uint64_t stored_id,
                               const struct durable_state *durable)
 {
@@ -203,6 +209,26 @@ static enum start_refusal check_standalone(struct decision *decision,
     return START_ALLOWED;
 }
 
+/* Returns true if a server with joinEnsemble that lists only itself has no data
+ * of its own, and so depends on the members that contact it. As a standalone
+ * server, it would ignore their static record and lead with their data. */
+static bool joins_with_own_line(struct decision *decision)
+{
+    const struct start_facts *facts = decision->facts;
+    const struct config *config = facts->config;
+
+    if (!config->joins || facts->membership->ensemble || config->bootstrap ||
+        config->sources_count > 0 ||
+        membership_own_line(facts->membership) == NULL ||
+        durable_has_dynamic_members(facts->durable)) {
+        return false;
+    }
+    return is_empty(facts->durable) ||
+           (facts->stored_id == config->my_id &&
+            (facts->durable->recovering ||
+             ask(decision, FACT_TREE_LISTS_SERVERS)));
+}
+
 /* Returns true if --bootstrap is left over from an earlier start. If the option
  * stayed in the start command, the server could form an empty ensemble after it
  * has lost its disk. */
@@ -228,8 +254,10 @@ static enum start_refusal check_role(struct decision *decision,
         cluster_is_following(facts->cluster_id)) {
         return START_UNFINISHED_MIGRATION;
     }
-    return facts->membership->ensemble ? START_ALLOWED
-                                       : check_standalone(decision, plan);
+    plan->becomes_member = joins_with_own_line(decision);
+    return facts->membership->ensemble || plan->becomes_member
+               ? START_ALLOWED
+               : check_standalone(decision, plan);
 }
 
 /* Returns true if a member would serve an empty tree after corrald
@@ -240,9 +268,7 @@ static bool is_quarantined_member_alone(struct decision *decision)
     const struct start_facts *facts = decision->facts;
     const struct config *config = facts->config;
 
-    return facts->durable->epoch_current == 0 &&
-           facts->durable->zxid_last == 0 &&
-           facts->durable->zxid_checkpoint == 0 &&
+    return is_empty(facts->durable) &&
            !membership_has_other_servers(facts->membership) && !config->joins &&
            config->sources_count == 0 &&
            ask(decision, FACT_QUARANTINED_AS_MEMBER);

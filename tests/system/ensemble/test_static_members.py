@@ -296,6 +296,30 @@ def test_a_wiped_server_rejoins_automatically_with_the_join_ensemble_option(
         two.wait_log('event=members_written')
 
 
+def test_a_joining_server_that_lists_only_itself_never_leads_alone() -> None:
+    with Edited(3, {1, 2, 3}).running() as e:
+        one, two, three = e.servers
+        one.kill()
+        one.wipe()
+        one.config += 'joinEnsemble=true\n'
+        e.edit(one, {1})
+        equal(one.mode(), 'follower')
+        one.corral('create', '/a', 'kept')
+        for member in e.servers:
+            member.stop()
+        start_without_leader(one)
+        start([two, three])
+        one.wait_serving()
+        one.corral('create', '/b', 'shared')
+        two.corral('sync')
+        equal(two.corral('get', '/b'), 'shared')
+
+        one.stop()
+        one.config = one.config.replace('joinEnsemble=true\n', '')
+        equal(one.start().wait_exit(), 1)
+        assert 'the data belongs to server 1' in one.log_text()
+
+
 def test_a_leader_is_elected_even_if_all_servers_have_the_join_ensemble_option(
 ) -> None:
     with NamedPorts(servers=3).running() as e:

@@ -140,6 +140,24 @@ Test(membership_start, a_standalone_server_refuses_the_data_of_a_member)
     cr_expect_eq(decide(0).refusal, START_MEMBER_DATA);
 }
 
+Test(membership_start, a_joining_server_is_standalone_only_with_its_own_data)
+{
+    begin("a3");
+    cr_expect_not(decide(0).becomes_member);
+    w.config.joins = true;
+    cr_expect(decide(0).becomes_member);
+    w.config.bootstrap = true;
+    cr_expect_not(decide(0).becomes_member);
+    w.config.bootstrap = false;
+    world_store(&w, "a1 a2 a3", true);
+    cr_expect(decide(FACT(TREE_LISTS_SERVERS)).becomes_member);
+    cr_expect_eq(w.plan.refusal, START_ALLOWED);
+    cr_expect_not(decide(0).becomes_member);
+    cr_expect(w.plan.clears_server_id);
+    w.facts.stored_id = 0;
+    cr_expect_not(decide(FACT(TREE_LISTS_SERVERS)).becomes_member);
+}
+
 Test(membership_start, an_emptied_member_does_not_run_alone)
 {
     begin("a3");
