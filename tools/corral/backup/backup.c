@@ -154,10 +154,16 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
             return cli_fail_needs_admin_with(
                 cli, "backup", "READ permission in every subtree ACL");
         }
-        if ((code != CORRAL_CONNECTION_LOSS &&
-             code != CORRAL_OPERATION_TIMEOUT) ||
-            tries == TRIES || !(again || backup->bytes == 0)) {
+        if (code != CORRAL_CONNECTION_LOSS &&
+            code != CORRAL_OPERATION_TIMEOUT) {
             return cli_backup_report_error(cli, code, "backup");
+        }
+        if (tries == TRIES || !(again || backup->bytes == 0)) {
+            status = cli_backup_report_error(cli, code, "backup");
+            cli_notice(cli, "backup: if 'corral status' reports that the "
+                            "server's disk is not responding, select another "
+                            "server with -s");
+            return status;
         }
         cli_notice(
             cli,
