@@ -662,7 +662,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
     from->unknown_candidate = candidate == SIZE_MAX ? msg->vote.candidate : 0;
     restore_votes_for(zab, peer);
     if (health_on_vote(zab, peer, msg)) {
-        zab_probe_disk(zab, effects);
+        zab_probe_disk(zab, false, effects);
     }
     sync_on_applied(zab, peer, effects);
     if (is_competing_leader(zab, peer)) {
@@ -760,4 +760,5 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.sync_ms = health->sync_ms;
     msg->vote.applied = health->applied;
     msg->vote.backlogged = health->backlogged;
+    msg->vote.probe_hangs = health->probe_hangs;
 }

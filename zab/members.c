@@ -751,15 +751,21 @@ static bool is_quorum_of_list(const struct zab *zab, uint64_t servers,
     return quorum_reached_in_list(list, ready);
 }
 
+/* Returns the servers that can acknowledge a proposal now. */
+static uint64_t working_servers(const struct zab *zab)
+{
+    return (zab_synced_learners(zab) | zab_bit(zab->self)) &
+           ~lag_servers_with_hung_disks(zab);
+}
+
 bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
 {
-    return is_quorum_of_list(zab, zab_synced_learners(zab) | zab_bit(zab->self),
-                             list);
+    return is_quorum_of_list(zab, working_servers(zab), list);
 }
 
 bool zab_can_adopt_voters(const struct zab *zab, const struct member_list *list)
 {
-    uint64_t agreeing = zab_synced_learners(zab) | zab_bit(zab->self);
+    uint64_t agreeing = working_servers(zab);
     /* The quorum oracle does not apply while the voters change. */
     struct quorum recorded = {.now = zab->quorum.now};
 

@@ -168,6 +168,9 @@ static void on_tick(struct zab *zab, const struct zab_input *input,
     }
     lag_on_tick(zab);
     health_on_tick(zab, input->checkpoint_blocked);
+    if (health_probe_is_due(zab)) {
+        zab_probe_disk(zab, true, effects);
+    }
     advice_on_tick(zab);
     if (zab->phase == ZAB_PHASE_NEW) {
         if (zab->refusal != NULL) {
@@ -373,7 +376,9 @@ static void on_log_ops_stored(struct zab *zab, uint64_t seq,
            first->seq <= seq) {
         struct zab_log_op op = *first;
 
-        health_on_sync(zab);
+        if (!op.periodic) {
+            health_on_sync(zab);
+        }
         ring_pop(&zab->disk.log_ops);
         zab->disk.moved = zab->ticks;
         on_log_op_durable(zab, &op, effects);

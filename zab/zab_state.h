@@ -80,6 +80,7 @@ struct disk_health {
     bool slow;
     bool low; /* True if the disk is low on free space. */
     bool backlogged;
+    bool probe_hangs;
     uint32_t sync_ms;
     zxid_t applied;
 };
@@ -226,7 +227,10 @@ struct zab_log_op {
     enum store_op_type type;
     zxid_t zxid; /* Set for STORE_APPEND and STORE_TRUNCATE. */
     uint32_t epoch_accepted, epoch_current; /* Set for STORE_EPOCHS. */
-    bool probe; /* True if the operation only measures the disk. */
+    bool probe; /* True if the operation only tests the disk. */
+    /* True for a periodic probe, whose two syncs would overstate the latency
+     * of an idle disk. */
+    bool periodic;
 };
 
 /* A pending barrier, which confirms our leadership for all barrier requests up

@@ -183,7 +183,7 @@ void members_set_own_host(struct replica *r, struct slice host)
 }
 
 /* Returns true if the member has an up-to-date copy of the data, either from
- * this leader or from an observer master. */
+ * this leader or from an observer master, and its disk is not known to hang. */
 bool members_is_synced(const struct replica *r, uint64_t id)
 {
     size_t index = zab_member_index(r->zab, id);
@@ -192,7 +192,7 @@ bool members_is_synced(const struct replica *r, uint64_t id)
     return id == r->self_id ||
            (index != SIZE_MAX &&
             zab_get_learner_status(r->zab, index, &learner) &&
-            (learner.synced || learner.fed));
+            (learner.synced || learner.fed) && !learner.disk_hangs);
 }
 
 /* ---- /zookeeper/config ---- */

@@ -34,6 +34,7 @@ MARSHALLING_ERROR = -5
 UNIMPLEMENTED = -6
 OPERATION_TIMEOUT = -7
 BAD_ARGUMENTS = -8
+NEW_CONFIG_NO_QUORUM = -13
 RECONFIG_IN_PROGRESS = -14
 NO_NODE = -101
 NO_AUTH = -102
@@ -61,8 +62,8 @@ STAT_FORMAT = '>qqqqiiiqiiq'
 # The filters of filteredList and listWithData.
 LIST_ALL, LIST_NON_EPHEMERAL, LIST_EPHEMERAL = range(3)
 
-# The action of a members request that changes no member.
-MEMBERS_UPGRADE = 3
+# The actions of a members request. An upgrade changes no member.
+MEMBERS_REMOVE, MEMBERS_UPGRADE, MEMBERS_LEAD = 2, 3, 4
 
 # The flags of restoreZnode.
 ZNODE_CREATE, ZNODE_SET_ACL, ZNODE_UNFINISHED = 1, 2, 4

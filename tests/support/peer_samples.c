@@ -63,7 +63,7 @@ static const struct sample samples[] = {
              .zxid = MAX64,
              .vote = {MAX64, MAX64, PEER_ESTABLISHED, true, true, MAX64, MAX64,
                       MAX64, true, true, MAX64, true, true, true, true, true,
-                      MAX32, MAX64}}},
+                      true, MAX32, MAX64}}},
     {.msg = {.type = PEER_FOLLOWER_INFO}},
     {.msg = {.type = PEER_FOLLOWER_INFO,
              .epoch = MAX32,
@@ -257,6 +257,7 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.disk_slow == b->vote.disk_slow &&
                    a->vote.disk_low == b->vote.disk_low &&
                    a->vote.backlogged == b->vote.backlogged &&
+                   a->vote.probe_hangs == b->vote.probe_hangs &&
                    a->vote.applied == b->vote.applied &&
                    a->vote.sync_ms == b->vote.sync_ms;
         case PEER_FOLLOWER_INFO:

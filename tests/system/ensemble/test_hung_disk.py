@@ -7,6 +7,7 @@ import random
 import re
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Iterator
 
 from harness import named_tests, zkwire
@@ -113,6 +114,46 @@ def test_two_hung_disks_make_the_ensemble_unavailable() -> None:
             text = capture(command).stdout
             assert 'Unavailable: writes are blocked' in text, text
             assert 'recovery.md' not in text, text
+
+
+def test_idle_hung_voter_is_not_relied_on_for_a_membership_change() -> None:
+    with Disks().running() as servers:
+        leader, (sick, healthy) = servers.leader(), servers.followers()
+        with zkwire.open_session(leader.address, leader.operator_login(),
+                                 timeout=40000) as conn, servers.hang(sick):
+            wait_for(lambda: 'voters_up\t2\n' in leader.word('hlth'),
+                     'a leader that does not count the server')
+            for action, member in ((zkwire.MEMBERS_REMOVE, healthy),
+                                   (zkwire.MEMBERS_LEAD, sick)):
+                reply = conn.ask('members', action=action,
+                                 servers=str(member.id))
+                equal(reply.err, zkwire.NEW_CONFIG_NO_QUORUM)
+            leader.corral('server', 'remove', str(sick.id))
+            write_batch(conn, 1, b'')
+
+
+def test_leader_whose_disk_hangs_during_a_restore_blocks_nobody() -> None:
+    with Disks().running() as servers:
+        sick, healthy = servers.leader(), servers.followers()[0]
+        backup = os.path.join(servers.directory, 'backup')
+        with zkwire.open_session(sick.address) as conn:
+            for i in range(5):
+                conn.must('create', path='/n%d' % i, data=os.urandom(900000))
+        healthy.corral('backup', backup)
+        logged = len(sick.log_text())
+        servers.disks[sick].delay_syncs(100000, 100000)
+        with ThreadPoolExecutor() as pool:
+            restore = pool.submit(capture, [
+                CORRAL, '-s', healthy.hosts, '--auth-file',
+                healthy.operator_file, 'restore', '--yes', '--no-lock-wait',
+                backup])
+            # The leader enters a new epoch before it proposes the restore.
+            wait_for(lambda: 'role=leading' in sick.log_text()[logged:],
+                     'a new epoch')
+            with servers.hang(sick):
+                equal(restore.result().returncode, 0)
+                healthy.corral('create', '/after')
+        sick.wait_serving()
 
 
 def lose_power_while_ahead(role: str, absent_index: int) -> None:

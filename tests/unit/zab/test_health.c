@@ -120,6 +120,33 @@ Test(zab_health, a_voter_with_a_frozen_disk_is_not_counted_as_up)
     }
 }
 
+Test(zab_health, a_frozen_disk_is_noticed_without_writes)
+{
+    for (unsigned id = 1; id <= 3; id++) {
+        unsigned leader = start(3, 1);
+
+        set_sync_time(id, FROZEN);
+        run(14 * SECOND, 0);
+        cr_expect_eq(count_voters_up(), 2);
+        cr_expect(zab_disk_hangs(net.servers[id].zab));
+        set_sync_time(id, 0);
+        run(SECOND / 5, 0);
+        cr_expect_eq(count_voters_up(), 3);
+        cr_expect_eq(net_leader(&net), leader);
+        finish();
+    }
+}
+
+Test(zab_health, periodic_probes_do_not_make_a_disk_slow)
+{
+    unsigned leader = start(3, 1);
+
+    set_all_sync_times(6);
+    run(50 * SECOND, 0);
+    cr_expect_not(zab_disk_is_slow(net.servers[leader].zab));
+    finish();
+}
+
 Test(zab_health, a_leader_that_cannot_run_ahead_hands_over_at_once)
 {
     unsigned old = start(3, 1);
