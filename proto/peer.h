@@ -162,8 +162,8 @@ struct peer_msg {
             bool has_health, disk_slow, disk_low;
             /* True if commits wait to be applied by the sender. */
             bool backlogged;
-            /* True if the sender's idle disk does not respond to a probe. */
-            bool probe_hangs;
+            /* True if the sender's disk has not responded for seconds. */
+            bool disk_hangs;
             /* The estimated latency of a sync, or the sender's lag if that is
              * greater. */
             uint32_t sync_ms;

@@ -70,9 +70,9 @@ struct inspect_server {
     bool standalone;  /* True if the ensemble has a single member. */
     bool sole_quorum; /* True if this server is a quorum by itself. */
     bool disk_low;
-    bool disk_slow;  /* See zab_disk_is_slow(). */
-    bool disk_hangs; /* See zab_disk_hangs(). */
-    bool log_behind; /* See zab_log_is_behind(). */
+    bool disk_slow;   /* See zab_disk_is_slow(). */
+    bool disk_hangs;  /* See zab_disk_hangs(). */
+    bool disk_behind; /* See zab_disk_is_behind(). */
     enum zab_advice client_advice;
     uint32_t disk_sync_latency_ms; /* See zab_sync_latency_ms(). */
     uint64_t unstored_bytes;       /* See zab_ahead_bytes(). */

@@ -246,6 +246,9 @@ static int run_log_op(struct store *store, const struct store_op *op)
     if (op->type == STORE_APPEND) {
         return append_record(store, op);
     }
+    if (op->probe) {
+        return file_touch_dir(&store->fs, store->fs.log_dir);
+    }
     return op->type == STORE_EPOCHS
                ? write_epochs(store, op)
                : store_handle_corruption(store, truncate_log(store, op));

@@ -270,6 +270,13 @@ int file_sync_dir(struct store_fs *fs, const char *path)
     return err;
 }
 
+int file_touch_dir(struct store_fs *fs, const char *path)
+{
+    /* A directory that cannot be modified can still be synced. */
+    (void)utimensat(AT_FDCWD, path, NULL, 0);
+    return file_sync_dir(fs, path);
+}
+
 /* Reports only the errors of a failed write. A directory outside the store may
  * be unreadable, or on a file system that cannot sync directories, and file
  * systems and sandboxes use many different error codes for that. */

@@ -760,5 +760,5 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.sync_ms = health->sync_ms;
     msg->vote.applied = health->applied;
     msg->vote.backlogged = health->backlogged;
-    msg->vote.probe_hangs = health->probe_hangs;
+    msg->vote.disk_hangs = health->disk_hangs;
 }

@@ -112,14 +112,15 @@ bool zab_log_is_behind(const struct zab *zab)
 
 uint64_t lag_servers_with_hung_disks(const struct zab *zab)
 {
-    uint64_t found = zab_log_is_behind(zab) ? zab_bit(zab->self) : 0;
+    uint64_t found = zab_disk_is_behind(zab) ? zab_bit(zab->self) : 0;
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
 
-        if (((peer->known || i == zab->self) && peer->health.probe_hangs) ||
-            (peer->known && peer->health.slow &&
-             learner_age_after(zab, peer, peer->sync.acked) >= HUNG_TICKS)) {
+        if (peer->known &&
+            (peer->health.disk_hangs ||
+             (peer->health.slow &&
+              learner_age_after(zab, peer, peer->sync.acked) >= HUNG_TICKS))) {
             found |= zab_bit(i);
         }
     }

@@ -167,6 +167,7 @@ static void on_tick(struct zab *zab, const struct zab_input *input,
         ZAB_MARK(zab, AHEAD_MEMORY_FULL);
     }
     lag_on_tick(zab);
+    zab->health.waits_for_checkpoint = input->waits_for_checkpoint;
     health_on_tick(zab, input->checkpoint_blocked);
     if (health_probe_is_due(zab)) {
         zab_probe_disk(zab, true, effects);
@@ -385,6 +386,9 @@ static void on_log_ops_stored(struct zab *zab, uint64_t seq,
         if (zab->phase == ZAB_PHASE_DAMAGED) {
             return;
         }
+    }
+    if (zab->peers[zab->self].health.disk_hangs) {
+        health_report(zab);
     }
     if (zab_is_leader(zab)) {
         leader_advance(zab, effects);

@@ -80,7 +80,7 @@ struct disk_health {
     bool slow;
     bool low; /* True if the disk is low on free space. */
     bool backlogged;
-    bool probe_hangs;
+    bool disk_hangs;
     uint32_t sync_ms;
     zxid_t applied;
 };
@@ -228,8 +228,8 @@ struct zab_log_op {
     zxid_t zxid; /* Set for STORE_APPEND and STORE_TRUNCATE. */
     uint32_t epoch_accepted, epoch_current; /* Set for STORE_EPOCHS. */
     bool probe; /* True if the operation only tests the disk. */
-    /* True for a periodic probe, whose two syncs would overstate the latency
-     * of an idle disk. */
+    /* True for a periodic probe. Its duration is not sampled, because syncing
+     * a directory takes longer than syncing the log. */
     bool periodic;
 };
 
@@ -319,6 +319,7 @@ struct zab_health {
     /* Number of ticks for which the checkpoint thread has been reported as
      * blocked, and for which health_disk_is_stalled() has been true. */
     uint64_t blocked_ticks, stalled_ticks;
+    bool waits_for_checkpoint; /* As in struct zab_input. */
     /* Number of ticks for which a quorum has been much faster than this
      * server. */
     uint64_t lagging_ticks;

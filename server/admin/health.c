@@ -81,9 +81,9 @@ static void check_disk(const struct admin_job *job,
 static void check_stored(const struct inspect_server *server,
                          struct health_check *check)
 {
-    if (server->log_behind) {
+    if (server->disk_behind) {
         (void)snprintf(check->problem, sizeof(check->problem),
-                       "the disk has not stored the recent commits");
+                       "the disk is not responding");
     }
 }
 

@@ -257,7 +257,7 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.disk_slow == b->vote.disk_slow &&
                    a->vote.disk_low == b->vote.disk_low &&
                    a->vote.backlogged == b->vote.backlogged &&
-                   a->vote.probe_hangs == b->vote.probe_hangs &&
+                   a->vote.disk_hangs == b->vote.disk_hangs &&
                    a->vote.applied == b->vote.applied &&
                    a->vote.sync_ms == b->vote.sync_ms;
         case PEER_FOLLOWER_INFO:

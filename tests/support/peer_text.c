@@ -54,7 +54,7 @@ static void put_vote(struct line *line, const struct peer_msg *msg)
     }
     line_printf(line, "%s%s%s", msg->vote.disk_slow ? " disk-slow" : "",
                 msg->vote.disk_low ? " disk-low" : "",
-                msg->vote.probe_hangs ? " probe-hangs" : "");
+                msg->vote.disk_hangs ? " disk-hangs" : "");
     if (msg->vote.applied != 0) {
         line_printf(line, " applied=0x%" PRIx64 "%s", msg->vote.applied,
                     msg->vote.backlogged ? " backlogged" : "");

@@ -24,11 +24,16 @@ MIB = 1 << 20
 class Disks(NamedPorts):
     """Each server has a disk that the test controls."""
 
-    def __init__(self, config: str = '', power: bool = False) -> None:
+    def __init__(self, config: str = '', power: bool = False,
+                 only_log: bool = False) -> None:
         super().__init__(config='tickTime=2000\npreAllocSize=1024\n' + config)
         self.disks = {}
         for member in self.servers:
-            self.disks[member] = ShimDisk(SHIM, member.data_dir, power=power)
+            directory = member.data_dir
+            if only_log:
+                directory = os.path.join(member.directory, 'transactions')
+                member.config += 'dataLogDir=%s\n' % directory
+            self.disks[member] = ShimDisk(SHIM, directory, power=power)
             member.env.update(self.disks[member].env)
             member.enable_http()
 
@@ -117,12 +122,13 @@ def test_two_hung_disks_make_the_ensemble_unavailable() -> None:
 
 
 def test_idle_hung_voter_is_not_relied_on_for_a_membership_change() -> None:
-    with Disks().running() as servers:
+    with Disks(only_log=True).running() as servers:
         leader, (sick, healthy) = servers.leader(), servers.followers()
         with zkwire.open_session(leader.address, leader.operator_login(),
                                  timeout=40000) as conn, servers.hang(sick):
             wait_for(lambda: 'voters_up\t2\n' in leader.word('hlth'),
                      'a leader that does not count the server')
+            assert not is_ready(sick)
             for action, member in ((zkwire.MEMBERS_REMOVE, healthy),
                                    (zkwire.MEMBERS_LEAD, sick)):
                 reply = conn.ask('members', action=action,
@@ -153,6 +159,24 @@ def test_leader_whose_disk_hangs_during_a_restore_blocks_nobody() -> None:
             with servers.hang(sick):
                 equal(restore.result().returncode, 0)
                 healthy.corral('create', '/after')
+        sick.wait_serving()
+
+
+def test_server_that_waits_for_a_checkpoint_sends_its_clients_away() -> None:
+    """The checkpoint would block long reads, although no write is waiting."""
+    with Disks('memoryMax=1g\n').running() as servers:
+        sick, paths = servers.leader(), ['/n%d' % i for i in range(24)]
+        with zkwire.open_session(sick.address, timeout=40000) as conn:
+            for path in paths:
+                conn.must('create', path=path, data=os.urandom(1000000))
+            # A backup waits until a checkpoint includes these znodes.
+            sick.corral('backup', os.path.join(servers.directory, 'backup'))
+            with servers.hang(sick):
+                conn.must('multi', ops=[
+                    ('create', {'path': path + '/child', 'data': b''})
+                    for path in paths])
+                assert conn.read_frame() is None
+                servers.followers()[0].corral('create', '/after')
         sick.wait_serving()
 
 

@@ -215,14 +215,12 @@ static int attempt_change(struct membership_change *change,
     }
     change->absent = code == CORRAL_NO_NODE && action == CORRAL_MEMBERS_REMOVE;
     if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
-        *why =
-            action == CORRAL_MEMBERS_REMOVE
-                ? "the current or the remaining servers would not have a "
-                  "quorum "
-                  "(see 'corral status')"
-                : "the server is not running, or has not synchronized with "
-                  "the leader yet, or too many voters are down, or a disk is "
-                  "not responding (see 'corral status')";
+        *why = action == CORRAL_MEMBERS_REMOVE
+                   ? "the current or the remaining servers would not have a "
+                     "quorum (see 'corral status')"
+                   : "the server is not running, or has not synchronized with "
+                     "the leader yet, or too many voters are down or have an "
+                     "unresponsive disk (see 'corral status')";
     } else if (is_transient_error(code) || code == CORRAL_BAD_VERSION) {
         *why = "the leader is unreachable or busy";
     } else if (code != CORRAL_OK && !change->absent) {
