@@ -19,20 +19,22 @@
  * that. A znode that is created under the original root must be deleted anyway,
  * so the czxids of the descendants do not matter.
  *
- * On those servers, one such multi deletes a batch, which is a full window of
- * znodes of the same depth. Nothing is sent while a batch is outstanding, and
- * the znodes of a failed batch are deleted individually. A batch contains
- * neither a znode together with a descendant nor an ephemeral znode, because
- * history/deletion.c would mistake that for an atomic deletion or for the work
- * of a queue's consumer, and restore too little.
+ * On those servers, one such multi deletes a batch of znodes of the same depth
+ * (see batch_window.h). After a batch is rejected, the pass continues from that
+ * batch with individual deletes. A batch contains neither a znode together with
+ * a descendant nor an ephemeral znode, because history/deletion.c would mistake
+ * that for an atomic deletion or for the work of a queue's consumer, and
+ * restore too little.
  */
 #include "client-lib/recipes/delete_tree.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
+#include "client-lib/recipes/batch_window.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
@@ -41,8 +43,6 @@
 
 enum {
     WINDOW = 2000, /* the default limit of outstanding requests */
-    /* Keeps a batch below the servers' default limit on a request's size. */
-    BATCH_PATHS_MAX = 400000,
     /* Limits the passes in case other clients keep creating znodes. */
     PASSES_MAX = 100,
     /* Limits the consecutive pauses between which no request succeeded, because
@@ -70,12 +70,12 @@ struct deletion {
     /* The lengths of the prefixes of paths for which no delete request has been
      * sent, and for which no final reply has arrived. */
     size_t unsent, unanswered;
-    size_t outstanding; /* the number of delete requests without a reply */
-    size_t batched;     /* the znodes of the outstanding batch, or 0 */
+    size_t outstanding; /* the znodes whose delete requests have no reply */
+    struct batch_window batch_window;
     /* No batch is formed until `unsent` has fallen to this length. */
     size_t batch_from;
     uint64_t ephemeral_depths; /* the depth_bit() of each ephemeral znode */
-    bool must_resend;   /* a delete request failed with a transient error */
+    bool must_resend;   /* a batch failed, or a delete had a transient error */
     bool unconditional; /* the servers cannot check the root's czxid */
     bool root_not_empty;
     bool root_found;
@@ -86,6 +86,13 @@ struct deletion {
     int code;
     char *failed_path;
     struct reason reason;
+};
+
+struct delete_batch {
+    struct deletion *job;
+    size_t count;
+    size_t start; /* the offset in job->paths of the batch's first path */
+    int64_t sent_ms;
 };
 
 static void send_deletes(struct deletion *job);
@@ -417,24 +424,37 @@ static void on_deleted(void *arg, const struct corral_result *result)
     send_deletes(job);
 }
 
+static void handle_batch_reply(const struct delete_batch *batch, int code)
+{
+    struct deletion *job = batch->job;
+
+    if (code == CORRAL_OK) {
+        job->pauses = 0;
+        job->unanswered = batch->start;
+        batch_window_update(&job->batch_window, batch->count,
+                            clock_monotonic_ms() - batch->sent_ms);
+    } else if (recipe_may_retry(code) || recipe_session_ended(code)) {
+        handle_delete_reply(job, code);
+    } else {
+        /* Only individual deletes reveal the result for each znode. The sync
+         * waits for the replies to the requests that follow the batch. */
+        job->batch_from = 0;
+        job->must_resend = true;
+        start_sync(job);
+    }
+}
+
 static void on_batch_deleted(void *arg, const struct corral_result *result)
 {
-    struct deletion *job = arg;
-    int code = result->code;
-    bool is_next = !job->must_resend && !job->stopped;
+    struct delete_batch *batch = arg;
+    struct deletion *job = batch->job;
 
-    job->outstanding--;
-    job->deleted += code == CORRAL_OK ? job->batched : 0;
-    job->batched = 0;
-    if (is_next && code == CORRAL_OK) {
-        job->pauses = 0;
-        job->unanswered = job->unsent;
-    } else if (is_next &&
-               (recipe_may_retry(code) || recipe_session_ended(code))) {
-        handle_delete_reply(job, code);
-    } else if (is_next) {
-        job->unsent = job->unanswered;
+    job->outstanding -= batch->count;
+    job->deleted += result->code == CORRAL_OK ? batch->count : 0;
+    if (!job->must_resend && !job->stopped) {
+        handle_batch_reply(batch, result->code);
     }
+    mem_free(batch);
     report_progress(job);
     send_deletes(job);
 }
@@ -479,13 +499,13 @@ static int send_atomic_delete(void *arg, corral_done_fn *done, void *done_arg)
                                          job->root_czxid, done, done_arg);
 }
 
-/* Sends the outstanding batch, or else the next individual delete. */
-static int send_next_delete(void *arg, corral_done_fn *done, void *done_arg)
+/* Sends one request that deletes the next count znodes. */
+static int send_request(const struct deletion *job, size_t count,
+                        corral_done_fn *done, void *done_arg)
 {
-    const struct deletion *job = arg;
     const struct corral_stat root = {
         .czxid = job->root_czxid, .version = -1, .aversion = -1};
-    size_t count = 1 + max_size(job->batched, 1), len = job->unsent;
+    size_t len = job->unsent;
     struct corral_op *ops;
     int code = lost_locks_check(job->client);
 
@@ -496,61 +516,94 @@ static int send_next_delete(void *arg, corral_done_fn *done, void *done_arg)
         return corral_delete(job->client, last_path(job, len), -1, done,
                              done_arg);
     }
-    ops = MEM_ARRAY(struct corral_op, count);
+    ops = MEM_ARRAY(struct corral_op, count + 1);
     ops[0] = (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
                                 .path = job->path,
                                 .data = &root,
                                 .len = sizeof(root)};
-    for (size_t i = 1; i < count; i++) {
+    for (size_t i = 1; i <= count; i++) {
         ops[i] = (struct corral_op){.type = CORRAL_OP_DELETE,
                                     .path = last_path(job, len),
                                     .version = -1};
         len -= strlen(ops[i].path) + 1;
     }
-    code = corral_multi(job->client, ops, count, done, done_arg);
+    code = corral_multi(job->client, ops, count + 1, done, done_arg);
     mem_free(ops);
     return code;
 }
 
-/* Sends the next znodes as a batch, or returns false if they must be deleted
- * individually. */
-static bool send_batch(struct deletion *job)
+static int send_next_delete(void *arg, corral_done_fn *done, void *done_arg)
 {
-    size_t count = 0, depth;
-
-    if (job->unconditional || job->unsent > job->batch_from) {
-        return false;
-    }
-    depth = path_depth(slice_from_text(last_path(job, job->unsent)));
-    job->batch_from = job->unsent;
-    while (job->batch_from > 0 && count < job->options.window &&
-           job->unsent - job->batch_from < BATCH_PATHS_MAX) {
-        struct slice path = slice_from_text(last_path(job, job->batch_from));
-
-        if (path_depth(path) != depth) {
-            break;
-        }
-        job->batch_from -= path.len + 1;
-        count++;
-    }
-    /* Smaller batches would need more round trips than individual deletes. */
-    if (count < job->options.window ||
-        (job->ephemeral_depths & depth_bit(depth)) != 0) {
-        return false;
-    }
-    job->batched = count;
-    if (retry_write_pipelined(WRITE_VERIFIED, send_next_delete,
-                              on_batch_deleted, job) != CORRAL_OK) {
-        job->batched = 0;
-        return false;
-    }
-    job->unsent = job->batch_from;
-    job->outstanding++;
-    return true;
+    return send_request(arg, 1, done, done_arg);
 }
 
-/* Sends the atomic delete, or as many individual deletes as the window allows,
- * up to and including the next batch. Finishes the pass if no work remains. */
+static int send_next_batch(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct delete_batch *batch = arg;
+
+    return send_request(batch->job, batch->count, done, done_arg);
+}
+
+/* Selects the next znodes of one depth. Returns false if they must be deleted
+ * individually. */
+static bool select_batch(struct delete_batch *batch)
+{
+    const struct deletion *job = batch->job;
+    size_t depth = path_depth(slice_from_text(last_path(job, job->unsent)));
+    size_t count = min_size(job->options.window,
+                            batch_window_batch_size(&job->batch_window));
+    size_t bytes = batch_window_batch_bytes(&job->batch_window);
+
+    while (batch->count < count && job->unsent - batch->start < bytes) {
+        struct slice path = slice_from_text(last_path(job, batch->start));
+
+        /* The first path is the root, which is never part of a batch. */
+        if (batch->start == path.len + 1 || path_depth(path) != depth) {
+            return false;
+        }
+        batch->start -= path.len + 1;
+        batch->count++;
+    }
+    return (job->ephemeral_depths & depth_bit(depth)) == 0;
+}
+
+/* Sends as many batches as the window allows. Returns false if the next znode
+ * must be deleted individually. */
+static bool send_batches(struct deletion *job)
+{
+    size_t window =
+        min_size(job->options.window, batch_window_size(&job->batch_window));
+    /* Refill in bursts, which the servers commit together. */
+    bool must_wait = job->outstanding > window / 2;
+
+    while (!job->unconditional && job->unsent <= job->batch_from) {
+        struct delete_batch next = {
+            .job = job, .start = job->unsent, .sent_ms = clock_monotonic_ms()};
+        bool is_batch = select_batch(&next);
+        struct delete_batch *batch;
+
+        if (is_batch && (must_wait || job->outstanding + next.count > window)) {
+            return true;
+        }
+        job->batch_from = next.start;
+        if (!is_batch) {
+            break;
+        }
+        batch = MEM_NEW(struct delete_batch);
+        *batch = next;
+        if (retry_write_pipelined(WRITE_VERIFIED, send_next_batch,
+                                  on_batch_deleted, batch) != CORRAL_OK) {
+            mem_free(batch);
+            break;
+        }
+        job->unsent = next.start;
+        job->outstanding += next.count;
+    }
+    return false;
+}
+
+/* Sends the atomic delete, or as many batches and individual deletes as the
+ * window allows. Finishes the pass if no work remains. */
 static void send_deletes(struct deletion *job)
 {
     if (job->atomic && !job->syncing && !job->stopped) {
@@ -565,8 +618,7 @@ static void send_deletes(struct deletion *job)
         start_sync(job);
     }
     while (job->unsent > 0 && job->outstanding < job->options.window &&
-           !job->syncing && !job->stopped && job->batched == 0 &&
-           !send_batch(job)) {
+           !job->syncing && !job->stopped && !send_batches(job)) {
         const char *path = last_path(job, job->unsent);
         int code = retry_write_pipelined(WRITE_VERIFIED, send_next_delete,
                                          on_deleted, job);

@@ -34,6 +34,7 @@ recipes_sources = \
 	client-lib/recipes/common/context.c \
 	client-lib/recipes/common/context.h \
 	client-lib/recipes/counter.c \
+	client-lib/recipes/batch_window.c client-lib/recipes/batch_window.h \
 	client-lib/recipes/delete_tree.c \
 	client-lib/recipes/delete_tree.h \
 	client-lib/recipes/double_barrier.c \

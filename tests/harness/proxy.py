@@ -183,6 +183,27 @@ class Pauser(Proxy):
         return super()._pass(data, sink, way)
 
 
+class Withholder(Proxy):
+    """Withholds the replies from when a client sends the marker first until it
+    sends the marker last. A client that waits for those replies is stuck."""
+
+    def __init__(self, target: Tuple[str, int], first: bytes,
+                 last: bytes) -> None:
+        self.first, self.last = first, last
+        self.sent = self.withheld = b''
+        super().__init__(target)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up':
+            self.sent += data
+        elif self.first in self.sent and self.last not in self.sent:
+            self.withheld += data
+            return True
+        else:
+            data, self.withheld = self.withheld + data, b''
+        return super()._pass(data, sink, way)
+
+
 class Interrupter(Proxy):
     """Breaks the connection at a chosen request, and then refuses connections
     until allow() is called. The attribute lost_request holds that request."""

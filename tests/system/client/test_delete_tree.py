@@ -17,7 +17,7 @@ from harness.corral_web import Web
 from harness.libcorral import (BAD_ARGUMENTS, CLOSING, CONNECTION_LOSS,
                                NO_AUTH, NO_NODE, NOT_EMPTY, OK, Client, Handle,
                                Result, call, check)
-from harness.proxy import Proxy
+from harness.proxy import Proxy, Withholder
 
 DoneFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
 Outcome = Tuple[int, int, Optional[str]]
@@ -335,26 +335,29 @@ def wide(count: int) -> List[str]:
     return ['1', '1/b'] + ['1/%d' % i for i in range(count - 1)]
 
 
-def test_a_large_tree_is_deleted_in_few_transactions() -> None:
+def test_a_large_tree_is_deleted_in_small_pipelined_batches() -> None:
+    """A large batch would stall a server that has many watchers."""
     s = servers('corral')
-    top = create_tree(s, wide(12000))
-    before = s.zk.exists(top + '/1').pzxid
-    with Client(s.hosts) as client:
-        equal(delete_tree(client, top), (OK, 12002, None))
+    top = create_tree(s, ['%05d' % i for i in range(12000)])
+    first, last = (zkwire.request(0, 'delete', path=path, version=-1)[12:]
+                   for path in (top + '/11999', top + '/11890'))
+    before = s.zk.exists(top).pzxid
+    with contextlib.closing(Withholder(s.address, first, last)) as proxy, \
+            Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 12001, None))
     s.zk.sync('/')
-    assert s.zk.last_zxid - before < 20
+    assert 48 <= s.zk.last_zxid - before < 600
 
 
-def test_long_paths_do_not_cause_small_batches() -> None:
-    """Each batch takes a round trip, like a whole window of requests."""
+def test_a_batch_of_long_paths_is_small_enough_for_a_slow_link() -> None:
     s = servers('corral')
-    top = create_tree(s, ['%0600d' % i for i in range(2000)])
+    top = create_tree(s, ['%01000d' % i for i in range(1000)])
     before = s.zk.exists(top).pzxid
     with contextlib.closing(TooLarge(s, top, lambda: None)) as proxy, \
             Client(proxy.hosts) as client:
-        equal(delete_tree(client, top), (OK, 2001, None))
+        equal(delete_tree(client, top), (OK, 1001, None))
     s.zk.sync('/')
-    assert s.zk.last_zxid - before > 2000
+    assert 20 <= s.zk.last_zxid - before < 200
 
 
 def test_batches_handle_concurrent_changes_and_errors() -> None:
@@ -372,19 +375,22 @@ def test_batches_handle_concurrent_changes_and_errors() -> None:
         request.commit()
 
     for change, code, deleted, failed, remains in (
-            (lambda: s.zk.delete(top + '/1/7'), OK, 2001, None, False),
-            (lambda: s.zk.create(top + '/1/7/new'), OK, 2003, None, False),
-            (lambda: proxy.cut_after(0, 'up'), OK, 2002, None, False),
-            (lambda: proxy.cut_after(0, 'down'), OK, 2, None, False),
-            (replace, OK, 0, None, True),
+            (lambda: s.zk.delete(top + '/1/7'), OK, [2001], None, False),
+            (lambda: s.zk.create(top + '/1/7/new'), OK, [2003], None, False),
+            (lambda: proxy.cut_after(0, 'up'), OK, [2002], None, False),
+            # The batches whose replies are lost are not counted.
+            (lambda: proxy.cut_after(0, 'down'),
+             OK, range(2002 - 128, 2002), None, False),
+            (replace, OK, [0], None, True),
             (lambda: s.zk.set_acls(top + '/1', read_only),
-             NO_AUTH, 0, '/1/b', True)):
+             NO_AUTH, [0], '/1/b', True)):
         top = create_tree(s, wide(2000))
         proxy = TooLarge(s, top, change)
         with contextlib.closing(proxy), \
                 Client(proxy.hosts, no_replay=1) as client:
-            equal(delete_tree(client, top),
-                  (code, deleted, failed and top + failed))
+            result, count, path = delete_tree(client, top)
+        equal((result, path), (code, failed and top + failed))
+        assert count in deleted, count
         assert not proxy.pending
         assert (len(s.children(top + '/1')) == 2000 if remains
                 else not s.zk.exists(top))

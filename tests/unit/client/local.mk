@@ -5,6 +5,7 @@ tests_unit_client_SOURCES = \
 	tests/support/certificates.c tests/support/certificates.h \
 	tests/support/test_clock.c tests/support/test_clock.h \
 	tests/unit/client/fake.c tests/unit/client/fake.h \
+	tests/unit/client/test_batch_window.c \
 	tests/unit/client/test_code.c \
 	tests/unit/client/test_failover.c \
 	tests/unit/client/test_subscription.c \
