@@ -45,26 +45,33 @@ static void wait_for_progress(struct pipeline *pipe)
     report_progress(pipe);
 }
 
-bool pipeline_reserve(struct pipeline *pipe, size_t bytes)
+bool pipeline_reserve_many(struct pipeline *pipe, size_t count, size_t bytes,
+                           size_t window)
 {
     bool go;
 
     (void)pthread_mutex_lock(&pipe->mutex);
-    if (++pipe->reserved % PROGRESS_REQUESTS == 0 || bytes == PIPELINE_ALONE) {
+    pipe->reserved += count;
+    if (pipe->reserved % PROGRESS_REQUESTS < count || bytes == PIPELINE_ALONE) {
         report_progress(pipe);
     }
     while (!pipe->stop && pipe->outstanding > 0 &&
-           (pipe->outstanding >= PIPELINE_WINDOW ||
+           (pipe->outstanding + count > window ||
             pipe->bytes + bytes > pipe->bytes_max)) {
         wait_for_progress(pipe);
     }
     go = !pipe->stop;
     if (go) {
-        pipe->outstanding++;
+        pipe->outstanding += count;
         pipe->bytes += bytes;
     }
     (void)pthread_mutex_unlock(&pipe->mutex);
     return go;
+}
+
+bool pipeline_reserve(struct pipeline *pipe, size_t bytes)
+{
+    return pipeline_reserve_many(pipe, 1, bytes, PIPELINE_WINDOW);
 }
 
 /* Returns true if the error means that all subsequent requests would fail
@@ -132,13 +139,18 @@ bool pipeline_is_stopped(struct pipeline *pipe)
     return stop;
 }
 
-void pipeline_release(struct pipeline *pipe, size_t bytes)
+void pipeline_release_many(struct pipeline *pipe, size_t count, size_t bytes)
 {
     (void)pthread_mutex_lock(&pipe->mutex);
-    pipe->outstanding--;
+    pipe->outstanding -= count;
     pipe->bytes -= bytes;
     (void)pthread_cond_signal(&pipe->changed);
     (void)pthread_mutex_unlock(&pipe->mutex);
+}
+
+void pipeline_release(struct pipeline *pipe, size_t bytes)
+{
+    pipeline_release_many(pipe, 1, bytes);
 }
 
 int pipeline_wait_and_deinit(struct pipeline *pipe)

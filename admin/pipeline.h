@@ -50,6 +50,10 @@ void pipeline_init(struct pipeline *pipe, struct task task, const char *what);
  * size, and counts it as outstanding. Returns false if the caller must stop
  * sending. */
 bool pipeline_reserve(struct pipeline *pipe, size_t bytes);
+/* Like pipeline_reserve(), for a multi that counts as count requests. window
+ * replaces PIPELINE_WINDOW. */
+bool pipeline_reserve_many(struct pipeline *pipe, size_t count, size_t bytes,
+                           size_t window);
 /* Records the reply to a request, which then no longer counts as outstanding.
  * An error that would affect all other requests stops the pipeline. May be
  * called from any thread. */
@@ -58,6 +62,7 @@ void pipeline_complete_request(struct pipeline *pipe, int code,
 /* Releases a request's share of the window without recording a result. May be
  * called from any thread. */
 void pipeline_release(struct pipeline *pipe, size_t bytes);
+void pipeline_release_many(struct pipeline *pipe, size_t count, size_t bytes);
 /* Returns true after an interruption or a fatal error. May be called from any
  * thread. */
 bool pipeline_is_stopped(struct pipeline *pipe);

@@ -1,25 +1,46 @@
 /* Combines the creates of a large import into multis, which cost the servers
  * far less than individual requests.
  *
- * A rejected multi has changed nothing, so its znodes are sent again
- * individually, and import_nodes.c handles the result of each. Nothing is sent
- * while a multi is outstanding, so the znodes are still created in the order of
- * the file. The next batch is parsed in the meantime.
+ * Several multis are outstanding (see client-lib/recipes/batch_window.h). A
+ * rejected multi has changed nothing, so its znodes and the rest of the file
+ * are sent individually, and import_nodes.c handles the result of each. A later
+ * multi can overtake the rejected znodes, but not with a child of one that is
+ * missing. An import that accepts existing znodes sends no multis, because
+ * rejections would be normal and would change the order of its writes.
  *
  * Servers without restoreZnode receive no multis, because ZooKeeper closes the
  * connection if a request exceeds its size limit, which is unknown. */
 #include <string.h>
 
 #include "admin/import/import_internal.h"
+#include "base/clock.h"
 #include "proto/path.h"
 
-/* A multi needs one round trip, as does a window of individual requests. A
- * smaller multi would therefore slow the import on a link with high latency. */
-#define BATCH_NODES PIPELINE_WINDOW
-/* Keeps a multi below the servers' default limit on the size of a request. */
-#define BATCH_BYTES_MAX 800000
-/* Limits the batches that are sent individually after a rejection. */
-#define PAUSE_MAX 16
+/* Znodes are collected until they fill half of the window or this many bytes,
+ * and are sent as consecutive multis, which the servers commit together. */
+#define BURST_BYTES 200000
+
+struct sent_multi {
+    struct import *import;
+    struct import_batch batch;
+    int64_t sent_ms;
+};
+
+static size_t create_size(const struct import_node *node)
+{
+    return strlen(node->import->access->chroot) +
+           import_create_size(&node->line, node->path);
+}
+
+static void append_node(struct import_batch *batch, struct import_node *node)
+{
+    node->next = NULL;
+    *(batch->first == NULL ? &batch->first : &batch->last->next) = node;
+    batch->last = node;
+    batch->count++;
+    batch->bytes += create_size(node);
+    batch->memory += node->bytes;
+}
 
 /* Removes the first znode from a batch, and returns it or NULL. */
 static struct import_node *take_node(struct import_batch *batch)
@@ -47,44 +68,47 @@ static bool send_individually(struct import_batch *batch)
     return true;
 }
 
-/* Waits for the outstanding multi, and resends its znodes if it was rejected.
- */
-static bool settle_multi(struct import *import)
+/* Waits for the outstanding multis, and resends the rejected znodes. */
+static bool settle_multis(struct import *import)
 {
     struct import_batches *batches = &import->batches;
 
-    if (!batches->awaits_reply) {
+    if (!batches->awaits_replies) {
         return true;
     }
-    if (!pipeline_reserve(&import->pipe, 0)) {
+    if (!pipeline_reserve(&import->pipe, PIPELINE_ALONE)) {
         return false;
     }
-    pipeline_release(&import->pipe, 0);
-    batches->awaits_reply = false;
-    if (batches->sent.first == NULL) {
-        batches->next_pause = 0;
-        return true;
-    }
-    /* Back off, because the following znodes probably exist too. */
-    batches->pause = batches->next_pause;
-    batches->next_pause = (unsigned)min_size(2 * batches->pause + 1, PAUSE_MAX);
-    return send_individually(&batches->sent);
+    pipeline_release(&import->pipe, PIPELINE_ALONE);
+    batches->awaits_replies = false;
+    batches->disabled = batches->rejected.first != NULL;
+    return send_individually(&batches->rejected);
 }
 
 static void on_multi_reply(void *arg, const struct corral_result *result)
 {
-    struct import *import = arg;
+    struct sent_multi *multi = arg;
+    struct import *import = multi->import;
+    size_t count = multi->batch.count, memory = multi->batch.memory;
     struct import_node *node;
 
     /* If the multi may have been applied, a second create would mistake the
      * import's own znodes for existing ones. */
     while (import_may_be_applied(result->code) &&
-           (node = take_node(&import->batches.sent)) != NULL) {
+           (node = take_node(&multi->batch)) != NULL) {
         import->result->created += result->code == CORRAL_OK;
         (void)pipeline_record_result(&import->pipe, result->code, node->path);
         import_node_free(node);
     }
-    pipeline_release(&import->pipe, PIPELINE_ALONE);
+    (void)pthread_mutex_lock(&import->pipe.mutex);
+    while ((node = take_node(&multi->batch)) != NULL) {
+        append_node(&import->batches.rejected, node);
+    }
+    batch_window_update(&import->batches.window, count,
+                        clock_monotonic_ms() - multi->sent_ms);
+    (void)pthread_mutex_unlock(&import->pipe.mutex);
+    mem_free(multi);
+    pipeline_release_many(&import->pipe, count, memory);
 }
 
 /* Prefers an ordinary create, which is cheaper for the servers. That operation
@@ -100,57 +124,95 @@ static struct restore_op build_op(struct import_node *node)
                : (struct restore_op){.znode = znode};
 }
 
-static bool send_multi(struct import *import)
+/* Sends batch as a multi. Returns false, and leaves the znodes to the caller,
+ * if an earlier multi was rejected or this one cannot be submitted. */
+static bool try_send_multi(struct import *import, struct import_batch batch)
 {
     struct import_batches *batches = &import->batches;
+    struct sent_multi *multi;
     struct restore_op *ops;
     size_t count = 0;
+    bool is_rejected;
+    int code;
 
-    if (!pipeline_reserve(&import->pipe, PIPELINE_ALONE)) {
+    (void)pthread_mutex_lock(&import->pipe.mutex);
+    is_rejected = batches->rejected.first != NULL;
+    batches->window_copy = batches->window;
+    (void)pthread_mutex_unlock(&import->pipe.mutex);
+    if (is_rejected ||
+        !pipeline_reserve_many(&import->pipe, batch.count, batch.memory,
+                               batch_window_size(&batches->window_copy))) {
         return false;
     }
-    batches->sent = batches->unsent;
-    batches->unsent = (struct import_batch){0};
-    batches->awaits_reply = true;
-    ops = MEM_ARRAY(struct restore_op, batches->sent.count);
-    for (struct import_node *node = batches->sent.first; node != NULL;
+    ops = MEM_ARRAY(struct restore_op, batch.count);
+    for (struct import_node *node = batch.first; node != NULL;
          node = node->next) {
         ops[count++] = build_op(node);
     }
-    if (client_restore_multi(import->client, ops, count, on_multi_reply,
-                             import) != CORRAL_OK) {
-        pipeline_release(&import->pipe, PIPELINE_ALONE);
-    }
+    multi = MEM_NEW(struct sent_multi);
+    *multi = (struct sent_multi){import, batch, clock_monotonic_ms()};
+    code =
+        client_restore_multi(import->client, ops, count, on_multi_reply, multi);
     mem_free(ops);
+    if (code != CORRAL_OK) {
+        mem_free(multi);
+        pipeline_release_many(&import->pipe, batch.count, batch.memory);
+        return false;
+    }
+    batches->awaits_replies = true;
     return true;
 }
 
-static bool send_batch(struct import *import)
+/* Sends the unsent znodes as multis. Returns false if any znodes remain. */
+static bool try_send_multis(struct import *import)
+{
+    struct import_batch *unsent = &import->batches.unsent;
+
+    while (unsent->first != NULL) {
+        size_t count = batch_window_batch_size(&import->batches.window_copy);
+        size_t bytes = batch_window_batch_bytes(&import->batches.window_copy);
+        struct import_batch batch = {0};
+
+        do {
+            append_node(&batch, take_node(unsent));
+        } while (unsent->first != NULL && batch.count < count &&
+                 batch.bytes + create_size(unsent->first) <= bytes);
+        if (!try_send_multi(import, batch)) {
+            while (unsent->first != NULL) {
+                append_node(&batch, take_node(unsent));
+            }
+            *unsent = batch;
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Individual creates must wait for the outstanding multis, which may contain
+ * their parents and be rejected. To avoid that wait, even a small batch is a
+ * multi if it follows one. */
+static bool send_batch(struct import *import, bool is_full)
 {
     struct import_batches *batches = &import->batches;
+    size_t count = batches->unsent.count;
+    bool is_multi = batches->awaits_replies ? count > 0 : is_full && count > 1;
 
-    if (!settle_multi(import)) {
-        return false;
-    }
-    if (batches->pause > 0) {
-        batches->pause--;
-    } else if (batches->unsent.count == BATCH_NODES) {
-        return send_multi(import);
-    }
-    return send_individually(&batches->unsent);
+    return (is_multi && try_send_multis(import)) ||
+           (settle_multis(import) && send_individually(&batches->unsent));
 }
 
 int import_flush_batches(struct import *import)
 {
-    return send_batch(import) && settle_multi(import) ? CORRAL_OK
-                                                      : CORRAL_INTERRUPTED;
+    return send_batch(import, false) && settle_multis(import)
+               ? CORRAL_OK
+               : CORRAL_INTERRUPTED;
 }
 
 void import_discard_batches(struct import *import)
 {
     struct import_node *node;
 
-    while ((node = take_node(&import->batches.sent)) != NULL ||
+    while ((node = take_node(&import->batches.rejected)) != NULL ||
            (node = take_node(&import->batches.unsent)) != NULL) {
         import_node_free(node);
     }
@@ -160,22 +222,26 @@ void import_discard_batches(struct import *import)
 static int add_to_batch(struct import *import, struct import_node *node)
 {
     struct import_batch *batch = &import->batches.unsent;
-    size_t bytes = strlen(import->access->chroot) +
-                   import_create_size(&node->line, node->path);
-    bool is_full = batch->count == BATCH_NODES ||
-                   batch->bytes + bytes > BATCH_BYTES_MAX ||
+    size_t window = batch_window_size(&import->batches.window_copy);
+    bool is_full = batch->count >= window / 2 ||
+                   batch->bytes + create_size(node) > BURST_BYTES ||
                    batch->memory + node->bytes > import->pipe.bytes_max / 2;
 
-    if (is_full && !send_batch(import)) {
+    if (is_full && !send_batch(import, true)) {
         import_node_free(node);
         return CORRAL_INTERRUPTED;
     }
-    *(batch->first == NULL ? &batch->first : &batch->last->next) = node;
-    batch->last = node;
-    batch->count++;
-    batch->bytes += bytes;
-    batch->memory += node->bytes;
+    append_node(batch, node);
     return CORRAL_OK;
+}
+
+/* The root znode usually exists, which would cause a rejection. */
+static bool may_batch(const struct import *import,
+                      const struct import_node *node)
+{
+    return import->restores && !import->batches.disabled &&
+           !import->options.skip && !import->options.overwrite &&
+           node->path[1] != '\0';
 }
 
 /* Returns true if an earlier line of the file describes the line's parent. */
@@ -246,8 +312,7 @@ int import_create_node(struct import *import, struct export_line *line)
     if (status == CORRAL_OK) {
         node->acl = import_choose_acl(import, node, &status);
     }
-    if (status == CORRAL_OK && import->restores &&
-        node->bytes <= BATCH_BYTES_MAX && !import_reserves_numbers(node)) {
+    if (status == CORRAL_OK && may_batch(import, node)) {
         return add_to_batch(import, node);
     }
     if (status == CORRAL_OK) {

@@ -14,6 +14,7 @@
 #include "admin/path_text.h"
 #include "admin/pipeline.h"
 #include "base/mem.h"
+#include "client-lib/recipes/batch_window.h"
 
 #define IMPORT_TEMP_NAME "corral-import" /* Name of temporary znodes. */
 /* The memory that an allocated string and a pointer to it need, in addition to
@@ -52,13 +53,13 @@ struct import_batch {
 
 struct import_batches {
     struct import_batch unsent;
-    /* The znodes of the outstanding multi. Its callback removes them, unless
-     * the multi was rejected. */
-    struct import_batch sent;
-    bool awaits_reply;
-    /* The number of batches that are still to be sent as individual requests,
-     * and the value that this number gets after the next rejection. */
-    unsigned pause, next_pause;
+    struct batch_window window_copy; /* can be read without the mutex */
+    bool awaits_replies;             /* a multi may be outstanding */
+    bool disabled;                   /* a multi has been rejected */
+    /* The znodes of the rejected multis, in the order of the file. While multis
+     * are outstanding, the pipeline's mutex protects these two fields. */
+    struct import_batch rejected;
+    struct batch_window window;
 };
 
 struct import {
@@ -195,8 +196,6 @@ void import_discard_batches(struct import *import);
 
 /* Returns the restoreZnode operation that creates a znode. */
 struct restore_znode import_prepare_restore(struct import_node *node);
-/* Returns true if the create of a znode needs additional requests. */
-bool import_reserves_numbers(const struct import_node *node);
 /* Creates a znode with its own request, taking ownership of node. Returns false
  * if the pipeline has stopped. */
 bool import_send_node(struct import_node *node);

@@ -357,7 +357,8 @@ static void on_create_reply(void *arg, const struct corral_result *result)
     handle_create_result(node, result->code);
 }
 
-bool import_reserves_numbers(const struct import_node *node)
+/* Returns true if the create of a znode needs additional requests. */
+static bool reserves_numbers(const struct import_node *node)
 {
     const struct import *import = node->import;
     const struct import_parent *parent =
@@ -433,7 +434,7 @@ struct restore_znode import_prepare_restore(struct import_node *node)
     if (parent != NULL) {
         parent->unfinished = true;
         node->flags = ZK_ZNODE_UNFINISHED;
-        znode.sequence = import_reserves_numbers(node)
+        znode.sequence = reserves_numbers(node)
                              ? import_parent_target_counter(parent)
                              : early_counter(node, true);
     }
@@ -456,10 +457,9 @@ static int send_create(struct import_node *node)
                              &options, on_create_reply, node);
     }
     znode = import_prepare_restore(node);
-    return import_reserves_numbers(node)
-               ? create_and_reserve(node, &znode)
-               : client_restore_znode(import->client, &znode, on_create_reply,
-                                      node);
+    return reserves_numbers(node) ? create_and_reserve(node, &znode)
+                                  : client_restore_znode(import->client, &znode,
+                                                         on_create_reply, node);
 }
 
 bool import_send_node(struct import_node *node)

@@ -15,7 +15,7 @@ from harness.corral_cli import CONFIG, Cli, Follower, corral
 from harness.corral_server import CorralServer
 from harness.export_checks import closed_parents, copies, sequences
 from harness.fenced import SHOP, SUPER, SUPER_CONFIG, hashed
-from harness.proxy import Proxy
+from harness.proxy import Proxy, Withholder
 
 READ_ONLY = [{'scheme': 'world', 'id': 'anyone', 'perms': 'r'}]
 PRIVATE = [{'scheme': 'digest', 'id': hashed(SHOP), 'perms': 'cdrwa'}]
@@ -290,7 +290,8 @@ def transactions(cli: Cli, path: str) -> int:
     return int(stat['pzxid'] - stat['czxid'] + 1)
 
 
-def test_a_large_import_needs_few_transactions() -> None:
+def test_a_large_import_uses_small_batches() -> None:
+    """A large batch would stall a server that has many watchers."""
     with corral() as server:
         cli = Cli(server.hosts)
         for top, fields in (('/open', {}), ('/box', {'kind': 'container'}),
@@ -298,7 +299,7 @@ def test_a_large_import_needs_few_transactions() -> None:
             lines = wide_tree(top, 3999, **fields)
             equal(cli.json('import', stdin=file_of(lines))[0]['created'], 4000)
             equal(znodes(cli, 'export', top), lines)
-            equal(transactions(cli, top), 2)
+            assert 16 <= transactions(cli, top) <= 200
         # The missing ancestor must not be created before the root.
         lines = wide_tree('/a', 600, acl=PRIVATE) + [
             {'path': '/b', 'data': ''}, {'path': '/a/new/x', 'data': ''}]
@@ -317,19 +318,18 @@ def test_the_whole_tree_is_imported_in_batches() -> None:
                                      for path in paths]))
         first, last = (cli.json('stat', path)[0]['stat']['czxid']
                        for path in (paths[0], paths[-1]))
-        equal(last - first, 1)
+        assert last - first < 200
 
 
-def test_larger_values_do_not_cause_small_batches() -> None:
-    """Each batch takes a round trip, like a whole window of requests."""
-    with corral() as server:
-        cli = Cli(server.hosts)
-        cli('import', stdin=file_of([dict(line, data='x' * 1000)
-                                     for line in wide_tree('/t', 1999)]))
-        equal(transactions(cli, '/t'), 2000)
+def test_batches_are_pipelined_and_small_enough_for_a_slow_link() -> None:
+    lines = [dict(line, data='x' * 1000) for line in wide_tree('/t', 999)]
+    with corral() as server, contextlib.closing(Withholder(
+            ('127.0.0.1', server.port), b'/t/0000', b'/t/0050')) as proxy:
+        Cli(proxy.hosts)('import', stdin=file_of(lines))
+        assert 20 <= transactions(Cli(server.hosts), '/t') < 250
 
 
-def test_a_rejected_batch_is_repeated_in_the_order_of_the_file() -> None:
+def test_existing_znodes_are_handled_in_the_order_of_the_file() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
         for top, option, counts, data in (
@@ -342,10 +342,6 @@ def test_a_rejected_batch_is_repeated_in_the_order_of_the_file() -> None:
             equal((result['created'], result['skipped'],
                    result['overwritten']), counts)
             equal((cli('get', top + '/1000'), cli('get', top + '/1500')), data)
-        # Batches resume after the rejected one.
-        cli('create', '/r')
-        cli('import', '--skip-existing', stdin=file_of(wide_tree('/r', 5999)))
-        assert transactions(cli, '/r') < 2020
 
 
 def test_errors_in_a_batch_name_the_failed_znode() -> None:
@@ -356,11 +352,11 @@ def test_errors_in_a_batch_name_the_failed_znode() -> None:
                                     stdin=file_of(wide_tree('/e', 2000)[1:]))
         equal((status, b'/e/0700' in err), (4, True), err)
         cli('create', '/q')
-        cli('quota', 'set', '/q', '-N', '701')
-        status, _, err = cli.result('import', '--skip-existing',
-                                    stdin=file_of(wide_tree('/q', 1999)))
-        equal((status, b'/q/0700' in err), (9, True), err)
-        equal(cli('count', '/q'), '700\n')
+        cli('quota', 'set', '/q', '-N', '21')
+        status, _, err = cli.result('import',
+                                    stdin=file_of(wide_tree('/q', 1999)[1:]))
+        equal((status, b'/q/0020' in err), (9, True), err)
+        equal(cli('count', '/q'), '20\n')
 
 
 def test_batches_adapt_to_a_low_size_limit() -> None:
@@ -372,14 +368,28 @@ def test_batches_adapt_to_a_low_size_limit() -> None:
         equal(cli.json('deleteall', '/t')[0]['deleted'], 10001)
 
 
+def test_children_wait_for_the_parent_in_a_rejected_batch() -> None:
+    """A batch is rejected once the batches have outgrown the size limit."""
+    lines = (wide_tree('/t', 200)
+             + [{'path': '/t/0000/%d' % i, 'data': 'x' * 3000}
+                for i in range(4)] + wide_tree('/t/0000/3/p', 500))
+    with CorralServer(CONFIG + 'jute.maxbuffer=8192\n') as server:
+        cli = Cli(server.hosts)
+        equal(cli.json('import', stdin=file_of(lines))[0]['created'], 706)
+        equal(cli('count', '/t'), '705\n')
+
+
 def test_a_batch_whose_reply_is_lost_is_not_repeated() -> None:
     with CorralServer(CONFIG + 'replayBufferSize=0\n') as server, \
             contextlib.closing(Proxy(('127.0.0.1', server.port))) as proxy:
         lines = file_of(wide_tree('/t', 1999))
         proxy.cut_after(3000, 'down')
         status, _, err = Cli(proxy.hosts).result('import', stdin=lines)
-        equal((status, b'2000 request(s) received no reply' in err), (7, True))
-        equal(Cli(server.hosts)('count', '/t'), '1999\n')
+        equal((status, b'request(s) received no reply' in err), (7, True), err)
+        assert b'exists' not in err, err
+        cli = Cli(server.hosts)
+        cli('import', '--skip-existing', stdin=lines)
+        equal(cli('count', '/t'), '1999\n')
 
 
 def test_importing_exporting_and_deleting_100000_znodes_takes_under_2_minutes(
