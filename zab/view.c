@@ -87,6 +87,8 @@ struct zab_voter_status zab_get_voter_status(const struct zab *zab)
                     ~lag_servers_with_hung_disks(zab);
         status.tolerated_failures =
             quorum_tolerated_failures(&zab->quorum, status.up);
+        status.change_blocked = !zab_members_are_settled(zab) &&
+                                !quorum_reached(&zab->quorum, status.up);
     }
     return status;
 }

@@ -172,6 +172,9 @@ static bool lacks_quorum(const struct servers *servers,
           (is_valid_count(leader->synced_followers) && servers->voters > 0))) {
         return false;
     }
+    if (leader->report.change_blocked) {
+        return true;
+    }
     /* Without a list from the leader, `up` includes voters that it omits. */
     for (size_t i = 0;
          i < servers_count_members(servers) && leader->synced_voters.count > 0;

@@ -159,6 +159,7 @@ static void fill_voters(const struct loop_view *view,
         report->voters = __builtin_popcountll(status.voters);
         report->voters_up = __builtin_popcountll(status.up);
         report->tolerated_failures = status.tolerated_failures;
+        report->change_blocked = status.change_blocked;
     }
     if (lags.len > 0 && view->membership->ensemble) {
         report->lag_limit_ms = (int64_t)limit_ms;

@@ -138,6 +138,22 @@ def test_idle_hung_voter_is_not_relied_on_for_a_membership_change() -> None:
             write_batch(conn, 1, b'')
 
 
+def test_change_that_precedes_the_detection_is_reported_as_an_outage() -> None:
+    with Disks().running() as servers:
+        leader, (sick, healthy) = servers.leader(), servers.followers()
+        leader.make_membership_dynamic()
+        sick.corral('sync')
+        command = [CORRAL, '-s', leader.hosts, 'status']
+        with zkwire.open_session(leader.address,
+                                 leader.operator_login()) as conn:
+            with servers.hang(sick):
+                conn.send_request(conn.next_xid(), 'members',
+                                  action=zkwire.MEMBERS_REMOVE,
+                                  servers=str(healthy.id))
+                wait_for(lambda: capture(command).returncode == 7, 'an outage')
+            equal(conn.read_reply()[2], 0)
+
+
 def test_leader_whose_disk_hangs_during_a_restore_blocks_nobody() -> None:
     with Disks().running() as servers:
         sick, healthy = servers.leader(), servers.followers()[0]
