@@ -3,10 +3,10 @@
  *
  * Several multis are outstanding (see client-lib/recipes/batch_window.h). A
  * rejected multi has changed nothing, so its znodes and the rest of the file
- * are sent individually, and import_nodes.c handles the result of each. A later
- * multi can overtake the rejected znodes, but not with a child of one that is
- * missing. An import that accepts existing znodes sends no multis, because
- * rejections would be normal and would change the order of its writes.
+ * are sent individually, and import_nodes.c handles the result of each. Each
+ * multi checks that the last znode of its predecessor exists, so that it does
+ * not overtake rejected znodes. An import that accepts existing znodes sends no
+ * multis, because that check would prove nothing.
  *
  * Servers without restoreZnode receive no multis, because ZooKeeper closes the
  * connection if a request exceeds its size limit, which is unknown. */
@@ -68,6 +68,15 @@ static bool send_individually(struct import_batch *batch)
     return true;
 }
 
+static bool wait_for_replies(struct import *import)
+{
+    if (!pipeline_reserve(&import->pipe, PIPELINE_ALONE)) {
+        return false;
+    }
+    pipeline_release(&import->pipe, PIPELINE_ALONE);
+    return true;
+}
+
 /* Waits for the outstanding multis, and resends the rejected znodes. */
 static bool settle_multis(struct import *import)
 {
@@ -76,13 +85,33 @@ static bool settle_multis(struct import *import)
     if (!batches->awaits_replies) {
         return true;
     }
-    if (!pipeline_reserve(&import->pipe, PIPELINE_ALONE)) {
+    if (!wait_for_replies(import)) {
         return false;
     }
-    pipeline_release(&import->pipe, PIPELINE_ALONE);
     batches->awaits_replies = false;
     batches->disabled = batches->rejected.first != NULL;
-    return send_individually(&batches->rejected);
+    for (size_t i = 0; i < batches->until_failure; i++) {
+        if (!import_send_node(take_node(&batches->rejected))) {
+            return false;
+        }
+    }
+    /* The same create will probably fail again, and stop the import. */
+    return wait_for_replies(import) && send_individually(&batches->rejected);
+}
+
+/* Returns the number of creates up to and including the failed one. */
+static size_t count_until_failure(const struct corral_result *result,
+                                  size_t creates)
+{
+    size_t after = 0;
+
+    for (size_t i = 0; i < result->parts_count; i++) {
+        if (result->parts[i].code == result->code) {
+            after = result->parts_count - 1 - i;
+            break;
+        }
+    }
+    return creates - min_size(after, creates);
 }
 
 static void on_multi_reply(void *arg, const struct corral_result *result)
@@ -101,6 +130,9 @@ static void on_multi_reply(void *arg, const struct corral_result *result)
         import_node_free(node);
     }
     (void)pthread_mutex_lock(&import->pipe.mutex);
+    if (multi->batch.first != NULL && import->batches.rejected.first == NULL) {
+        import->batches.until_failure = count_until_failure(result, count);
+    }
     while ((node = take_node(&multi->batch)) != NULL) {
         append_node(&import->batches.rejected, node);
     }
@@ -132,6 +164,7 @@ static bool try_send_multi(struct import *import, struct import_batch batch)
     struct sent_multi *multi;
     struct restore_op *ops;
     size_t count = 0;
+    char *last_path;
     bool is_rejected;
     int code;
 
@@ -144,16 +177,25 @@ static bool try_send_multi(struct import *import, struct import_batch batch)
                                batch_window_size(&batches->window_copy))) {
         return false;
     }
-    ops = MEM_ARRAY(struct restore_op, batch.count);
+    ops = MEM_ARRAY(struct restore_op, batch.count + 1);
+    if (batches->awaits_replies) {
+        ops[count++] = (struct restore_op){.op = {.type = CORRAL_OP_CHECK,
+                                                  .path = batches->last_path,
+                                                  .version = -1}};
+    }
     for (struct import_node *node = batch.first; node != NULL;
          node = node->next) {
         ops[count++] = build_op(node);
     }
+    /* The reply can free the nodes at any time after the submission. */
+    last_path = mem_copy_text(batch.last->path);
     multi = MEM_NEW(struct sent_multi);
     *multi = (struct sent_multi){import, batch, clock_monotonic_ms()};
     code =
         client_restore_multi(import->client, ops, count, on_multi_reply, multi);
     mem_free(ops);
+    mem_free(batches->last_path);
+    batches->last_path = last_path;
     if (code != CORRAL_OK) {
         mem_free(multi);
         pipeline_release_many(&import->pipe, batch.count, batch.memory);
@@ -216,6 +258,8 @@ void import_discard_batches(struct import *import)
            (node = take_node(&import->batches.unsent)) != NULL) {
         import_node_free(node);
     }
+    mem_free(import->batches.last_path);
+    import->batches.last_path = NULL;
 }
 
 /* Takes ownership of node. Returns a result code. */

@@ -56,9 +56,11 @@ struct import_batches {
     struct batch_window window_copy; /* can be read without the mutex */
     bool awaits_replies;             /* a multi may be outstanding */
     bool disabled;                   /* a multi has been rejected */
+    char *last_path;                 /* the last znode of the last multi */
     /* The znodes of the rejected multis, in the order of the file. While multis
-     * are outstanding, the pipeline's mutex protects these two fields. */
+     * are outstanding, the pipeline's mutex protects these fields. */
     struct import_batch rejected;
+    size_t until_failure; /* the rejected znodes up to the first failed one */
     struct batch_window window;
 };
 

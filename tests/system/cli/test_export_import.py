@@ -359,6 +359,25 @@ def test_errors_in_a_batch_name_the_failed_znode() -> None:
         equal(cli('count', '/q'), '20\n')
 
 
+def test_a_failed_batch_leaves_a_prefix_of_the_file() -> None:
+    """The proxy makes the import send more batches after the rejected one."""
+    with CorralServer(CONFIG + 'enforceQuota=true\n') as server:
+        cli = Cli(server.hosts)
+        for top in '/e', '/q':
+            cli('create', top)
+        cli('create', '/e/0010')
+        cli('quota', 'set', '/q', '-N', '21')
+        for top, count, last in ('/e', 999, '0010'), ('/q', 69, '0019'):
+            with contextlib.closing(Withholder(
+                    ('127.0.0.1', server.port), top.encode() + b'/0000',
+                    top.encode() + b'/0068')) as proxy:
+                status = Cli(proxy.hosts).result(
+                    'import', stdin=file_of(wide_tree(top, count)[1:]))[0]
+            assert status != 0
+            equal(cli('ls', top).split(),
+                  ['%04d' % i for i in range(int(last) + 1)])
+
+
 def test_batches_adapt_to_a_low_size_limit() -> None:
     with CorralServer(CONFIG + 'jute.maxbuffer=8192\n') as server:
         cli = Cli(server.hosts)
