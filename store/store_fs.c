@@ -270,17 +270,10 @@ int file_sync_dir(struct store_fs *fs, const char *path)
     return err;
 }
 
-int file_touch_dir(struct store_fs *fs, const char *path)
-{
-    /* A directory that cannot be modified can still be synced. */
-    (void)utimensat(AT_FDCWD, path, NULL, 0);
-    return file_sync_dir(fs, path);
-}
-
 /* Reports only the errors of a failed write. A directory outside the store may
  * be unreadable, or on a file system that cannot sync directories, and file
  * systems and sandboxes use many different error codes for that. */
-static int sync_ancestor(struct store_fs *fs, const char *path)
+static int sync_if_possible(struct store_fs *fs, const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int err = 0;
@@ -295,6 +288,16 @@ static int sync_ancestor(struct store_fs *fs, const char *path)
     return err;
 }
 
+int file_touch_dir(struct store_fs *fs, const char *path)
+{
+    if (!fs->sync) {
+        return 0;
+    }
+    /* A directory that cannot be modified can still be synced. */
+    (void)utimensat(AT_FDCWD, path, NULL, 0);
+    return sync_if_possible(fs, path);
+}
+
 int file_sync_ancestors(struct store_fs *fs, const char *path)
 {
     char dir[STORE_PATH_SIZE];
@@ -307,9 +310,9 @@ int file_sync_ancestors(struct store_fs *fs, const char *path)
     (void)snprintf(dir, sizeof(dir), "%s", path);
     while (err == 0 && (slash = strrchr(dir, '/')) != NULL && slash != dir) {
         *slash = '\0';
-        err = sync_ancestor(fs, dir);
+        err = sync_if_possible(fs, dir);
     }
-    return err != 0 ? err : sync_ancestor(fs, path[0] == '/' ? "/" : ".");
+    return err != 0 ? err : sync_if_possible(fs, path[0] == '/' ? "/" : ".");
 }
 
 void file_drop_cache(int fd)

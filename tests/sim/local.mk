@@ -101,7 +101,7 @@ simfs_wrapped = $(simfs_large) $(simfs_large:%=%64) \
 	__open_2 __open64_2 __pread_chk __pread64_chk __read_chk \
 	access clock_gettime close closedir dirfd fdatasync flock fsync getenv \
 	geteuid getpid lchown link mkdir mkdtemp opendir read rename rmdir \
-	sync_file_range unlink usleep write
+	sync_file_range unlink usleep utimensat write
 simfs_ldflags = $(simfs_wrapped:%=-Wl,--wrap=%)
 
 # Redirects the functions that meter_wrap.c measures.

@@ -116,6 +116,15 @@ int wrap_fcntl(int fd, int command, ...)
                       : real_fcntl(fd, command, argument);
 }
 
+/* The store sets only the timestamps of directories, which nothing reads. */
+DECLARE(int, utimensat, "utimensat",
+        (int fd, const char *path, const struct timespec *times, int flags));
+int wrap_utimensat(int fd, const char *path, const struct timespec *times,
+                   int flags)
+{
+    return simfs_current() != NULL ? 0 : real_utimensat(fd, path, times, flags);
+}
+
 /* Lets the report of a failed CHECK reach the real stderr. */
 DECLARE(ssize_t, write, "write", (int fd, const void *from, size_t len));
 ssize_t wrap_write(int fd, const void *from, size_t len)

@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -44,6 +45,27 @@ Test(store_open, empty_directory_is_initialized_as_a_new_store)
     cr_assert_not(durable->recovering);
     cr_assert(has_file(&bench, "state.0"));
     cr_assert(has_file(&bench, "state.1"));
+}
+
+Test(store_open, probe_needs_no_descriptor_and_stores_nothing)
+{
+    const struct store_op probe = {.type = STORE_EPOCHS, .probe = true};
+    struct store_result result;
+    struct rlimit limit;
+
+    bench_open(&bench);
+    epochs(&bench, 2, 2);
+    store_run(bench.store, &probe, 1, &result);
+    cr_expect_eq(result.err, 0);
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, limit.rlim_max}),
+                 0);
+    store_run(bench.store, &probe, 1, &result);
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    cr_expect_eq(result.err, 0);
+    bench_close(&bench);
+    bench_open(&bench);
+    cr_expect_eq(store_durable_state(bench.store)->epoch_accepted, 2);
 }
 
 Test(store_open, missing_directories_are_created)

@@ -137,6 +137,18 @@ Test(zab_health, a_frozen_disk_is_noticed_without_writes)
     }
 }
 
+Test(zab_health, an_idle_leader_does_not_look_fast_while_all_disks_are_frozen)
+{
+    unsigned leader = start(3, 1);
+
+    set_sync_time(leader % 3 + 1, FROZEN);
+    run(1, 1);
+    set_all_sync_times(FROZEN);
+    run(3 * SECOND, 0);
+    cr_expect_gt(zab_sync_latency_ms(net.servers[leader].zab), 2000);
+    finish();
+}
+
 Test(zab_health, periodic_probes_do_not_make_a_disk_slow)
 {
     unsigned leader = start(3, 1);
@@ -298,6 +310,7 @@ Test(zab_health, a_blocked_checkpoint_causes_a_handover_only_if_writes_wait)
 
     run_with_tick(old, tick, 15 * SECOND);
     cr_expect_eq(net.reigns_count, 1);
+    cr_expect_eq(count_voters_up(), 2);
     tick.applied = stop_applying(old).applied;
     run_with_tick(old, tick, SECOND / 2);
     cr_expect_neq(net_leader(&net), old);
