@@ -226,6 +226,10 @@ static bool rollback_is_covered(const struct sim *sim,
     const struct members *committed = checker_members(sim->checker);
     const struct members own = own_members(sim, server);
 
+    /* A server with an older record may still count only this server's vote. */
+    if (server->rollback.was_sole_quorum) {
+        return false;
+    }
     if (!is_voter(committed, server->number) &&
         !is_voter(&own, server->number)) {
         return true;
@@ -235,8 +239,7 @@ static bool rollback_is_covered(const struct sim *sim,
            all_voters_of(sim, committed, server->number, is_intact) &&
            all_voters_of(sim, &own, server->number, is_intact) &&
            !is_sole_quorum(sim, &own, server) &&
-           !is_sole_quorum(sim, committed, server) &&
-           !server->rollback.was_sole_quorum;
+           !is_sole_quorum(sim, committed, server);
 }
 
 /* Returns true if the server's zoo.cfg lists only voters without data, which
