@@ -167,10 +167,9 @@ static void check_disk(const struct servers *servers,
         state->role == SERVER_ROLE_STANDALONE ||
         (state == servers->leader && writes_wait_for_hung_disk(state));
 
-    if (report->disk_hangs) {
-        add_if(state, blocks, FINDING_DISK_BLOCKS_WRITES);
-        add_if(state, !blocks, FINDING_DISK_HANGS);
-    } else if (report->disk_slow == 1) {
+    add_if(state, report->disk_hangs,
+           blocks ? FINDING_DISK_BLOCKS_WRITES : FINDING_DISK_HANGS);
+    if (report->disk_slow == 1) {
         add_above(state, report->disk_sync_latency_ms, HEALTH_UNKNOWN,
                   FINDING_DISK_SLOW);
     } else {
