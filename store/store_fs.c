@@ -270,9 +270,9 @@ int file_sync_dir(struct store_fs *fs, const char *path)
     return err;
 }
 
-/* Reports only the errors of a failed write. A directory outside the store may
- * be unreadable, or on a file system that cannot sync directories, and file
- * systems and sandboxes use many different error codes for that. */
+/* Reports only the errors of a failed write. A directory may be unreadable, or
+ * on a file system that cannot sync directories, and file systems and sandboxes
+ * use many different error codes for that. */
 static int sync_if_possible(struct store_fs *fs, const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -110,7 +110,8 @@ int file_start_writeback(struct store_fs *fs, int fd, const char *path,
 int file_sync_all(struct store_fs *fs, int fd, const char *path);
 int file_sync_dir(struct store_fs *fs, const char *path);
 /* Updates and syncs the directory's timestamps, which requires a response from
- * its disk but changes no data. Fails only if the disk reports an error. */
+ * its disk but changes no data. Fails only if the disk reports an error. Does
+ * nothing if syncing is disabled. */
 int file_touch_dir(struct store_fs *fs, const char *path);
 /* Syncs all directories above path, so that a power failure cannot make path
  * unreachable. Skips directories that are unreadable or cannot be synced. */

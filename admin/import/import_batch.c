@@ -4,9 +4,9 @@
  * Several multis are outstanding (see client-lib/recipes/batch_window.h). A
  * rejected multi has changed nothing, so its znodes and the rest of the file
  * are sent individually, and import_nodes.c handles the result of each. Each
- * multi checks that the last znode of its predecessor exists, so that it does
- * not overtake rejected znodes. An import that accepts existing znodes sends no
- * multis, because that check would prove nothing.
+ * multi checks that the last znode of its predecessor exists. It can therefore
+ * overtake rejected znodes only if that znode existed before, which is an
+ * error. An import that accepts existing znodes sends no multis.
  *
  * Servers without restoreZnode receive no multis, because ZooKeeper closes the
  * connection if a request exceeds its size limit, which is unknown. */

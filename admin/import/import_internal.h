@@ -60,7 +60,8 @@ struct import_batches {
     /* The znodes of the rejected multis, in the order of the file. While multis
      * are outstanding, the pipeline's mutex protects these fields. */
     struct import_batch rejected;
-    size_t until_failure; /* the rejected znodes up to the first failed one */
+    /* The number of rejected znodes up to and including the failed create. */
+    size_t until_failure;
     struct batch_window window;
 };
 
