@@ -1,5 +1,5 @@
 AC_PREREQ([2.69])
-AC_INIT([corral], [0.7.0], [], [corral])
+AC_INIT([corral], [0.8.0], [], [corral])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([scripts/m4])
 AC_CONFIG_SRCDIR([zab/zab.h])

@@ -77,7 +77,7 @@ extern "C" {
 /* The version of this header. CORRAL_VERSION is a single number for
  * comparisons: version 1.2.3 is 1002003. */
 #define CORRAL_VERSION_MAJOR 0
-#define CORRAL_VERSION_MINOR 7
+#define CORRAL_VERSION_MINOR 8
 #define CORRAL_VERSION_PATCH 0
 #define CORRAL_VERSION                                              \
     (CORRAL_VERSION_MAJOR * 1000000 + CORRAL_VERSION_MINOR * 1000 + \
