@@ -89,6 +89,7 @@ def test_status_and_lockout_through_a_replacement() -> None:
                                tuple(sorted((second.id, last.id))))
         assert 'replace the next ZooKeeper server' in said, said
         assert 'unreachable' not in said and 'outage' not in said, said
+        assert 'paused' not in said, said
 
         second.stop()
         before = zookeeper_files(second)

@@ -265,7 +265,9 @@ static void print_history_states(const struct cli *cli,
         const struct server_history *history = &server->state.history;
         struct buf line = {0};
 
-        if (history->state[0] == '\0') {
+        /* The history of imported data begins only at the switchover. */
+        if (history->state[0] == '\0' ||
+            server->state.wait_code == WAIT_CODE_IMPORTED) {
             continue;
         }
         buf_append_text(&line, "History");
