@@ -149,6 +149,23 @@ Test(zab_health, an_idle_leader_does_not_look_fast_while_all_disks_are_frozen)
     finish();
 }
 
+Test(zab_health, followers_of_a_stalled_leader_probe_once_per_second)
+{
+    unsigned leader = start(3, 1), probes = 0;
+    const struct zab *follower = net.servers[leader % 3 + 1].zab;
+
+    set_sync_time(leader, FROZEN);
+    run(20 * SECOND, 0);
+    for (unsigned tick = 0; tick < 10 * SECOND; tick++) {
+        uint64_t sampled = follower->health.sampled;
+
+        run(1, 0);
+        probes += follower->health.sampled != sampled ? 1 : 0;
+    }
+    cr_expect(probes >= 5 && probes <= 10, "%u probes", probes);
+    finish();
+}
+
 Test(zab_health, periodic_probes_do_not_make_a_disk_slow)
 {
     unsigned leader = start(3, 1);
