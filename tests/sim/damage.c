@@ -219,6 +219,23 @@ static bool is_voter(const struct members *members, unsigned number)
     return (now != NULL && now->weight > 0) || (old != NULL && old->weight > 0);
 }
 
+/* Returns true if a machine without data runs under the number of a voter other
+ * than `except`. That voter appears emptied, so no server waits for it. */
+static bool other_voter_appears_emptied(const struct sim *sim,
+                                        const struct members *members,
+                                        unsigned except)
+{
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        const struct server *server = &sim->servers[id];
+
+        if (server->up && server->number != except &&
+            is_voter(members, server->number) && !disk_whole(server->disk)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns true if the guarantees cover this server's rollback. */
 static bool rollback_is_covered(const struct sim *sim,
                                 const struct server *server)
@@ -238,6 +255,7 @@ static bool rollback_is_covered(const struct sim *sim,
            count_expired_waits(sim) == server->rollback.expired_waits &&
            all_voters_of(sim, committed, server->number, is_intact) &&
            all_voters_of(sim, &own, server->number, is_intact) &&
+           !other_voter_appears_emptied(sim, committed, server->number) &&
            !is_sole_quorum(sim, &own, server) &&
            !is_sole_quorum(sim, committed, server);
 }
