@@ -562,10 +562,13 @@ def zxid_of(said: str) -> int:
     return int(found.group(1), 16)
 
 
+def zxid_in_name(path: str) -> int:
+    return int(os.path.basename(path).split('.')[1], 16)
+
+
 def newest(directory: str, kind: str, back_by: int = 1) -> str:
     paths = glob.glob(os.path.join(directory, kind + '.*'))
-    return sorted(paths, key=lambda path: int(
-        os.path.basename(path).split('.')[1], 16))[-back_by]
+    return sorted(paths, key=zxid_in_name)[-back_by]
 
 
 def records_end(path: str) -> int:
@@ -604,10 +607,14 @@ def flipped_log(directory: str) -> Optional[str]:
 
 
 def missing_log(directory: str) -> Optional[str]:
-    """Removes the newest snapshot and the older log that is then needed."""
-    os.remove(newest(directory, 'snapshot'))
+    """Removes the second newest log, and the snapshots that would replace it.
+    Two snapshots do so if ZooKeeper took one after the last write."""
+    last = newest(directory, 'log')
+    needed = zxid_in_name(last) - 1
     os.remove(newest(directory, 'log', 2))
-    return newest(directory, 'log')
+    while zxid_in_name(newest(directory, 'snapshot')) >= needed:
+        os.remove(newest(directory, 'snapshot'))
+    return last
 
 
 def no_logs(directory: str) -> Optional[str]:
