@@ -57,6 +57,9 @@ RECOVERY_S = 30  # in addition to the longest session timeout
 SYNC_US_MAX = 40000
 FINDINGS_SHOWN = 10
 JVM_OPTIONS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
+# By default, a ZooKeeper server that was cut off for a minute can wait another
+# minute before it asks for the leader, which exceeds the recovery deadline.
+ELECTION_RETRY = '-Dzookeeper.fastleader.maxNotificationInterval=5000'
 WORKER_RECIPES = ['lock', 'member', 'queue', 'barrier', 'double']
 # The defaults of the options that depend on the scenario.
 SCENARIOS = {
@@ -80,7 +83,7 @@ def make_cluster(args: argparse.Namespace, network: netns.Network) -> Any:
     for member in cluster.ensemble.servers:
         member.binary = lock_holder.corrald(args.release)
         if args.kind == 'apache':
-            member.args += JVM_OPTIONS
+            member.args += [*JVM_OPTIONS, ELECTION_RETRY]
     return cluster
 
 
