@@ -10,29 +10,37 @@ from typing import Callable, Iterable, Iterator, List, Tuple
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
-from harness import named_tests
+from harness import claim_servers, named_tests
 from harness.checks import equal, wait_for
 from harness.proxy import CREATES, DELETES, MULTIS, SYNCS, Interrupter
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
-                                    on_each, proxied)
+                                    kinds, on_each, proxied)
+
+
+def is_zookeeper(address: Address) -> bool:
+    return ('apache' in kinds() and
+            address == claim_servers.servers('apache').address)
 
 
 @contextlib.contextmanager
 def interrupted(address: Address, replay: bool
                 ) -> Iterator[Tuple[Agent, Interrupter]]:
     with contextlib.closing(Interrupter(address)) as proxy, \
-            agent(proxy.address, replay=replay) as a:
+            agent(proxy.address, replay=replay or is_zookeeper(address)) as a:
         yield a, proxy
 
 
 def in_both_modes(test: Callable[[Address, KazooClient, str, bool], None]
                   ) -> Callable[[], None]:
-    """Runs a test against each kind of server, without and with the replay."""
+    """Runs a test against each kind of server, without and with the replay.
+    ZooKeeper has no replay buffer, so a client with default settings must
+    behave there as if the replay were disabled."""
     def run(address: Address, zk: KazooClient, path: str) -> None:
         test(address, zk, path, False)
-        test(address, zk, path + '-replay', True)
+        if not is_zookeeper(address):
+            test(address, zk, path + '-replay', True)
     return on_each(run)
 
 
