@@ -7,8 +7,8 @@ one more znode per replica.
 
     LONG=yes test_fenced_systems.py [NAME...]
 
-Requires Debian's clickhouse-server, patroni and postgresql. The exit status is
-77 without LONG."""
+Requires Debian's clickhouse-server, patroni, python3-kazoo and postgresql. The
+exit status is 77 without LONG."""
 
 import contextlib
 import glob
