@@ -19,6 +19,7 @@ import tempfile
 from typing import Dict, Iterator, Set
 
 from kazoo.exceptions import NoNodeError
+from kazoo.retry import KazooRetry
 
 from harness import named_tests
 from harness.checks import wait_for
@@ -105,13 +106,15 @@ class Watcher:
 
     def __init__(self, hosts: str) -> None:
         self.zk = Kazoo(hosts, timeout=20)
+        # Repeats a read that a server's failure has interrupted.
+        self.retry = KazooRetry(max_tries=-1, max_delay=1, deadline=DEADLINE)
 
     def controller(self) -> int:
         """Returns the controller's broker ID, or 0 if there is no
         controller."""
         try:
-            return int(json.loads(self.zk.get('/kafka/controller')[0])
-                       ['brokerid'])
+            data, _ = self.retry(self.zk.get, '/kafka/controller')
+            return int(json.loads(data)['brokerid'])
         except NoNodeError:
             return 0
 
