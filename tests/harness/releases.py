@@ -8,8 +8,10 @@ tarball, the functions skip the test."""
 import fcntl
 import os
 import re
+import shlex
 import shutil
 import subprocess
+import sysconfig
 from typing import Iterable, List, Optional, Set
 
 from harness import SOURCE, named_tests
@@ -98,8 +100,15 @@ def image_command(version: str) -> List[str]:
     """Returns the command that builds a release's container image. The caller
     must append "--out FILE"."""
     directory = tree(version, 'corrald', 'corral', 'corral-container')
-    return [os.path.join(directory, 'tools/container/image.py'), '--build',
-            directory]
+    script = os.path.join(directory, 'tools/container/image.py')
+    # A separately installed GCC can replace the C++ runtime with a file that
+    # belongs to no Debian package. The script refuses such a file because it
+    # cannot list the license, which an image for tests does not need.
+    _run(directory, "sed -i '/debians.add(os.path.realpath(name))/d' " +
+         shlex.quote(script))
+    return ['env',
+            'LD_LIBRARY_PATH=/lib/%s' % sysconfig.get_config_var('MULTIARCH'),
+            script, '--build', directory]
 
 
 def intended_removals(kind: str, names: Iterable[str]) -> Set[str]:
