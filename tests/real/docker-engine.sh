@@ -53,7 +53,9 @@ up)
     ;;
 inside) # This is process 1 of the namespaces.
     prepare_namespaces
-    mount -t tmpfs tmpfs /opt # containerd creates a directory there.
+    # containerd creates a directory in /opt, where Python may be installed too.
+    mkdir -p /run/opt/{upper,work}
+    mount -t overlay -o lowerdir=/opt,upperdir=/run/opt/upper,workdir=/run/opt/work overlay /opt
     : >"$state/resolv.conf"
     mount --bind "$state/resolv.conf" /etc/resolv.conf
     mount --make-rshared /
