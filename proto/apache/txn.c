@@ -264,6 +264,12 @@ int apache_txn_decode(struct slice bytes, struct arena *arena,
         case ZK_OP_MULTI:
             err = decode_multi(&d, &txn->txn);
             break;
+        case ZK_OP_CHECK:
+            /* ZooKeeper releases without the fix for ZOOKEEPER-2623 log a check
+             * outside a multi. Such a check changes nothing. */
+            err = decode_txn_operation(&d, txn->txn.session_id, &txn->txn);
+            make_noop_txn(&txn->txn);
+            break;
         default:
             err = decode_txn_operation(&d, txn->txn.session_id, &txn->txn);
             break;

@@ -142,6 +142,15 @@ Test(apache_txn, failed_transactions_decode_to_an_empty_multi)
     cr_assert_eq(txn.txn.multi.count, 0);
 }
 
+Test(apache_txn, check_outside_a_multi_decodes_to_an_empty_multi)
+{
+    apache_put(&bytes, "hsi", ZK_OP_CHECK, INT64_C(1), "/a", 0);
+    decode();
+    cr_assert_eq(txn.txn.op, ZK_OP_MULTI);
+    cr_assert_eq(txn.txn.multi.count, 0);
+    cr_assert_gt(txn_encoded_size(&txn.txn), 0);
+}
+
 Test(apache_txn, multi_decodes_to_its_operations)
 {
     decode_sample(14);
