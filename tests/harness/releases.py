@@ -103,9 +103,11 @@ def image_command(version: str) -> List[str]:
     script = os.path.join(directory, 'tools/container/image.py')
     # A separately installed GCC can replace the C++ runtime with a file that
     # belongs to no Debian package. The script refuses such a file because it
-    # cannot list the license, which an image for tests does not need.
-    _run(directory, "sed -i '/debians.add(os.path.realpath(name))/d' " +
-         shlex.quote(script))
+    # cannot list the license, which an image for tests does not need. That
+    # runtime also adds "/./" to the paths of its dependencies.
+    _run(directory, shlex.join([
+        'sed', '-i', '-e', '/debians.add(os.path.realpath(name))/d', '-e',
+        's/name = found.group(1)/name = os.path.normpath(found[1])/', script]))
     return ['env',
             'LD_LIBRARY_PATH=/lib/%s' % sysconfig.get_config_var('MULTIARCH'),
             script, '--build', directory]

@@ -183,7 +183,9 @@ class Tree:
             found = re.search(r'(?:=> )?(/\S+) \(0x', line)
             if not found:
                 continue
-            name = found.group(1)
+            # A library's search path can leave "/./" in the name, and Docker
+            # rejects an image with two entries for one directory.
+            name = os.path.normpath(found.group(1))
             path = name if name.startswith('/usr/') else '/usr' + name
             if path[1:] not in self.entries:
                 self.file(path[1:], read(library_file(name)), 0o755)
