@@ -180,7 +180,10 @@ def test_unread_responses_do_not_occupy_all_http_handlers() -> None:
         crowd.append(one)
         return one.recv(12) == b'HTTP/1.1 503'
 
-    wait_for(is_busy, 'the limit on requests')
+    # With the descriptors of LONG, the server has so many handlers that the
+    # responses reach the memory limit first.
+    wait_for(lambda: is_busy() or os.environ.get('LONG') and
+             'event=http_memory' in server.log_text(), 'a limit on requests')
     wait_for(reads_a_node, 'an answer of the API')
     for i in range(30):
         other.must('delete', path='/big/%d' % i)
