@@ -5,7 +5,7 @@ and without `corral guard`, and the cost of the guard's relay.
     tests/bench/guard.py [guarded] [unguarded] [relay] [--count 11]
 
 Lock holders in five languages (see holders.py) open sessions of 30 s on three
-servers, which run Corral or Apache ZooKeeper 3.9. The next waiter is a kazoo
+servers, which run Corral or Apache ZooKeeper. The next waiter is a kazoo
 client. A holder is terminated in one of these ways:
 
     kill       The holder receives SIGKILL.

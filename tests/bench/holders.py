@@ -11,13 +11,15 @@ import subprocess
 import sys
 from typing import Callable, Dict, List
 
-from harness import maven
+from harness import maven, replacement
 from harness.programs import LIBRARIES
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                     'guard_holders')
-ZOOKEEPER = 'org.apache.zookeeper:zookeeper:3.9.6'
+ZOOKEEPER = 'org.apache.zookeeper:zookeeper:' + replacement.CURRENT
 NO_LOGS = 'org.slf4j:slf4j-nop:2.0.13'
+# ZooKeeper's Netty server, which the TLS benchmark uses, needs this transport.
+EPOLL = 'io.netty:netty-transport-native-epoll:4.2.22.Final:linux-x86_64'
 CURATOR = 'org.apache.curator:curator-recipes:5.9.0'
 GO_CLIENT = 'github.com/go-zookeeper/zk@v1.0.4'
 NODE_CLIENT = 'node-zookeeper-client@1.1.3'
@@ -37,11 +39,10 @@ def jars(directory: str, *names: str) -> str:
 
 
 def apache_server(directory: str) -> str:
-    """Downloads Apache ZooKeeper and two libraries that it needs but does not
-    include. Returns the directory of the jars."""
-    return jars(directory, ZOOKEEPER, NO_LOGS,
-                'io.dropwizard.metrics:metrics-core:4.1.12.1',
-                'org.xerial.snappy:snappy-java:1.1.10.5')
+    """Downloads Apache ZooKeeper and the libraries that it needs. Returns the
+    directory of the jars."""
+    return jars(directory, NO_LOGS, EPOLL,
+                *replacement.zookeeper_artifacts(replacement.CURRENT))
 
 
 def c(directory: str) -> List[str]:

@@ -58,7 +58,8 @@ EXTRA_DIST += tests/bench/availability.py tests/bench/coordination.py \
 	tests/bench/writers/ZooKeeperWriter.java tests/bench/java_load.py \
 	tests/bench/writers/ZooKeeperLoad.java
 EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
-	tests/bench/measurements.py tests/bench/page.py tests/bench/report.py \
+	tests/bench/measurements.py tests/bench/outages.py \
+	tests/bench/page.py tests/bench/report.py \
 	tests/bench/results.json tests/bench/sections.py tests/bench/services.py \
 	tests/bench/sustained.py tests/bench/targets.py tests/bench/watchers.go \
 	tests/bench/watchers.py tests/bench/large_tree.py tests/bench/many_clients.py

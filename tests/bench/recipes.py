@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Measures locks, queues, group membership and barriers: libcorral on three
-Corral servers, compared with Curator and kazoo on three ZooKeeper 3.9 servers.
+Corral servers, compared with Curator and kazoo on three ZooKeeper servers.
 
     tests/bench/recipes.py
     tests/bench/recipes.py --only lock,queue --clients libcorral --queue 1000

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Measures the pause when Corral replaces ZooKeeper one server at a time.
 
-A kazoo and a Curator client write while three ZooKeeper 3.9 servers are
-replaced. The script reports the switch, which is the replacement of the second
-server: how long that server was down, including its import, and how long each
-client waited. The first server's import is outdated by then, so the pause
-includes a snapshot transfer."""
+A kazoo and a Curator client write while three ZooKeeper servers are replaced.
+The script reports the switch, which is the replacement of the second server:
+how long that server was down, including its import, and how long each client
+waited. The first server's import is outdated by then, so the pause includes a
+snapshot transfer."""
 
 import statistics
 import time
@@ -17,7 +17,6 @@ from harness.applications import Applications
 from harness.ensemble import Member
 from harness.replacement import Replacement
 
-VERSION = '3.9.6'  # All benchmarks measure this release of ZooKeeper.
 VALUE = b'x' * 100
 
 
@@ -33,7 +32,7 @@ def fill(leader: Member, znodes: int) -> None:
 
 
 def measure(znodes: int, leader_at: int) -> Dict[str, float]:
-    with Replacement(version=VERSION, heap='2g').running() as servers:
+    with Replacement(heap='2g').running() as servers:
         fill(servers.leader(), znodes)
         first, second, third = servers.in_order(leader_at)
         with Applications(servers.hosts) as applications:

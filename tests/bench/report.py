@@ -6,15 +6,18 @@ docs/reference/performance.md and the table in README.md.
     tests/bench/report.py --render
 
 TARBALL is the static build of a release, and COMMIT is the commit from which
-it was built. corrald, corral and corral-bench come from the tarball. Only the
-programs that link libcorral are built from this source tree. The sustained
-sections also measure CORRALD, the server of an earlier release.
+it was built. corrald, corral and corral-bench come from the tarball. The
+programs that link libcorral are built from this source tree, and so are the
+servers of the section silent-servers. The sustained sections also measure
+CORRALD, the server of an earlier release.
 
-The run takes about 70 minutes, and needs an idle machine with Java, Maven, Go
-and kazoo. The first run also downloads ZooKeeper and compiles etcd, into
-build-tests/bench. The pages and results.json change only after all sections
-have succeeded. If a section fails, add --resume to measure only the missing
-sections. --output writes to copies of the pages, and never to the source tree.
+The run takes about two hours. It needs an idle machine with Java, Maven and
+Go, and the requirements of tests/chaos/continuity/README. The first run also
+downloads ZooKeeper and compiles etcd, into build-tests/bench.
+
+The pages and results.json change only after all sections have succeeded. If a
+section fails, add --resume to measure only the missing sections. --output
+writes to copies of the pages, and never to the source tree.
 """
 
 import argparse
@@ -56,7 +59,7 @@ BUSY_SHARE = 0.1
 # the programs of the release in it.
 PROGRAMS = Path(SOURCE, 'build-tests', 'bench-release')
 FULL = {'rounds': 3, 'seconds': 2.5, 'warm': 40.0, 'scale': 1.0}
-TRIAL = {'rounds': 1, 'seconds': 0.3, 'warm': 0.3, 'scale': 0.01}
+TRIAL = {'rounds': 1, 'seconds': 0.3, 'warm': 0.8, 'scale': 0.01}
 
 # Maps "run" to the circumstances of the run, and each section to its samples.
 Results = Dict[str, Any]
@@ -75,8 +78,8 @@ def stage_programs(tarball: str) -> None:
         raise SystemExit('cannot unpack the programs of %s: expected a '
                          'tarball from scripts/release/static.sh' % tarball)
     subprocess.run([os.path.join(SOURCE, 'scripts', 'testbuild.sh'), 'gcc',
-                    'tests/recipes-driver', availability.LIBCORRAL_WRITER],
-                   check=True)
+                    'all', 'tests/shim.so', 'tests/recipes-driver',
+                    availability.LIBCORRAL_WRITER], check=True)
     for name in 'tests', 'bench':
         (PROGRAMS / name).symlink_to(Path(SOURCE, 'build-tests', 'gcc', name))
 

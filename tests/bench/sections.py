@@ -7,6 +7,7 @@ import availability
 import coordination
 import many_clients
 import measurements
+import outages
 import page
 import plot
 import services
@@ -185,6 +186,12 @@ SECTIONS: Dict[str, Section] = {
                                render_availability),
     'lock-recovery': Section(coordination.lock_recovery, render_lock_recovery),
     'recipes': Section(coordination.recipe_rates, render_recipes),
+    'silent-servers': Section(
+        outages.silent_servers, lambda samples, charts: outages.render_pauses(
+            "Fault of the client's server", samples)),
+    'replacement': Section(
+        outages.replacement,
+        lambda samples, charts: outages.render_replacement(samples)),
 }
 
 

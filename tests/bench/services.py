@@ -274,7 +274,7 @@ class ZooKeeper(Service):
 
 
 def select_zookeeper() -> str:
-    """Makes this process and its children use ZooKeeper 3.9, unless
+    """Makes this process and its children use the current ZooKeeper, unless
     APACHE_JARS selects a release. The first call downloads the jars. Returns
     the version."""
     directory = os.path.join(TOOLS, holders.ZOOKEEPER.replace(':', '-'))

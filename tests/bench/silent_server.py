@@ -19,6 +19,7 @@ a lock, sees a failed call, or repeats or misses a write or an event."""
 
 import contextlib
 import itertools
+import json
 import logging
 import os
 import random
@@ -28,6 +29,7 @@ import sys
 import tempfile
 import time
 import types
+from pathlib import Path
 from typing import Any, Dict, Iterator, List, Set, Tuple
 
 import availability
@@ -49,8 +51,7 @@ CELLS = [cell for cell in cells.CELLS
          if cell.client in CLIENTS and cell != applications.STAGGERED
          if cell.application == 'watcher' or cell.load == 'busy' and
          cell.application in ('lock', 'leader', 'writer')]
-HARMLESS: cells.Figures = dict.fromkeys(
-    ['failed', 'lost', 'repeated', 'missed', 'restarts', 'stuck'], 0)
+HARMLESS: cells.Figures = dict.fromkeys(cells.DISTURBANCES, 0)
 PACE_MS = 50
 ETCD_TRIALS = 5
 # This variable passes etcd's result into the namespace, where Go cannot
@@ -133,6 +134,7 @@ def main() -> int:
     options.add('target', 'current', 'this build, or the release 0.7.0')
     options.add('rate', 0, 'additional writes per second through the proxy')
     options.add('no-etcd', False, 'do not measure etcd')
+    options.add('save', None, 'write the figures to this JSON file')
     args = options.parse_args()
     if not args.no_etcd and ETCD_PAUSE not in os.environ:
         os.environ[ETCD_PAUSE] = str(etcd_pause_s())
@@ -157,6 +159,11 @@ def main() -> int:
         results[row] = run.producer.longest_wait_s, table
         output.row(*row, '%.2f' % run.producer.longest_wait_s,
                    *(slowest(table, client) for client in CLIENTS))
+    if args.save:
+        Path(args.save).write_text(json.dumps({
+            ' '.join([*key, name]): figures
+            for key, (_, table) in results.items()
+            for name, figures in table.items()}))
     failovers = [results[r][0] for r in results if r[0] == 'leader-frozen']
     for key, (_, table) in results.items():
         pauses = targets(key[0], failovers)

@@ -6,7 +6,7 @@ work, such as checkpoints, snapshots and the deletion of files.
             small writes/s and 4 MB/s of large writes for three minutes. The
             second load writes 100,000 of the znodes as fast as possible for a
             minute.
-  watchers  50,000 sessions on five servers watch a znode, which is written
+  watchers  20,000 sessions on five servers watch a znode, which is written
             before and immediately after the leader is killed.
 
 report.py publishes the same measurements."""
@@ -30,8 +30,9 @@ LATENCY_S, THROUGHPUT_S = 180, 60
 SMALL_WRITES = '-c 3 -r 1000'
 LARGE_KEYS = '--path /large -k 100 -b 100000'
 LARGE_WRITES = '-c 1 -r 40'
-# With five servers, each survivor needs only 12,500 descriptors.
 WATCHER_SERVERS = 5
+# On two slow cores, etcd does not complete the benchmark with 50,000 sessions.
+WATCHER_SESSIONS = 20000
 # The default heap and the default database quota leave too little headroom.
 RIVALS: Dict[str, Callable[[int], Service]] = {
     'ZooKeeper': lambda count: services.ZooKeeper(count, heap='3g'),
@@ -122,8 +123,8 @@ def watcher_failover(bench: Bench) -> Samples:
             sample['disconnected'] = totals['disconnected']
         return {**sample, 'expired': totals['expired']}
 
-    count = bench.scaled(watchers.SESSIONS)
-    watchers.require_descriptors(count // (WATCHER_SERVERS - 1))
+    count = bench.scaled(WATCHER_SESSIONS)
+    watchers.require_descriptors(watchers.SESSIONS_PER_PROCESS)
     return each_product(bench, '{:,} sessions'.format(count), WATCHER_SERVERS,
                         measure)
 

@@ -9,7 +9,7 @@ locks       The same comparison for lock cycles, including the peak memory.
 identities  Pipelined sets, with and without a second identity that sends five
             reads per second.
 disk        Bytes written for creates on three servers, compared with
-            ZooKeeper 3.9, which the first run downloads with Maven.
+            ZooKeeper, which the first run downloads with Maven.
 light       Sets at a fixed rate from one client at the leader of three
             servers, compared with the floor (see floor.c).
 

@@ -10,12 +10,14 @@ from unittest import mock
 
 import availability
 import measurements
+import outages
 import page
 import report
 import sections
 import services
 import targets
 from availability import Period, Write
+from continuity.cells import FIGURES
 from harness import SOURCE
 
 ROOT = Path(SOURCE)
@@ -124,6 +126,16 @@ class Availability(unittest.TestCase):
         self.assertEqual(
             availability.evaluate(writes, Period(0, 8)),
             {'pause_ms': 8000, 'client_pause_ms': 8000, 'failed': 1})
+
+
+class Outages(unittest.TestCase):
+    def test_a_cell_shows_the_longest_pause_and_the_disturbed_share(
+            self) -> None:
+        zero = dict.fromkeys(FIGURES, 0.0)
+        cells = [{**zero, **figures} for figures in (
+            {'pause': 2, 'lost': 1}, {'pause': 3, 'cpu': 9})]
+        self.assertEqual(outages.describe(outages.summarize(cells)),
+                         '3.0 (50%)')
 
 
 class Targets(unittest.TestCase):

@@ -26,8 +26,7 @@ sys.path.append(os.path.join(HERE, '..', 'bench'))
 import names  # noqa: E402
 import netns  # noqa: E402
 from continuity import applications, summary, verdict  # noqa: E402
-from continuity.cells import CELLS, CLIENTS, FIGURES  # noqa: E402
-from continuity.events import EVENTS  # noqa: E402
+from continuity.cells import CELLS, CLIENTS, EVENTS, FIGURES  # noqa: E402
 from continuity.sick import SickTrial  # noqa: E402
 from continuity.trial import ROAMING, Trial  # noqa: E402
 from harness import named_tests, releases  # noqa: E402

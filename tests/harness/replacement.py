@@ -14,13 +14,17 @@ OLDEST = '3.4.14'
 LOGGER = '/usr/share/java/slf4j-api.jar:/usr/share/java/slf4j-simple.jar'
 
 
-def zookeeper_class_path(version: str) -> str:
+def zookeeper_artifacts(version: str) -> List[str]:
     # Since ZooKeeper 3.10, Maven omits Netty, which TLS needs.
     tls = ['io.netty:netty-handler:4.2.22.Final'] if version == CURRENT else []
+    return ['org.apache.zookeeper:zookeeper:' + version,
+            'io.dropwizard.metrics:metrics-core:4.2.40',
+            'org.xerial.snappy:snappy-java:1.1.10.13', *tls]
+
+
+def zookeeper_class_path(version: str) -> str:
     return maven.class_path('zookeeper-' + version,
-                            'org.apache.zookeeper:zookeeper:' + version,
-                            'io.dropwizard.metrics:metrics-core:4.2.40',
-                            'org.xerial.snappy:snappy-java:1.1.10.13', *tls)
+                            *zookeeper_artifacts(version))
 
 
 class Replacement(Ensemble):

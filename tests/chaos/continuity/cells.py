@@ -1,5 +1,5 @@
-"""The cells of one event, and the figures that are derived from the reports of
-their applications. README defines the figures."""
+"""The events, the cells of an event, and the figures that are derived from the
+reports of their applications. README defines the figures."""
 
 from typing import Dict, List, NamedTuple, Optional, Set, Tuple
 
@@ -12,8 +12,36 @@ CONSUMERS = ['worker', 'job']
 APPLICATIONS = OWNERS + CONSUMERS + ['barrier', 'watcher', 'writer']
 FIGURES = ['pause', 'failed', 'lost', 'repeated', 'missed', 'overlap',
            'restarts', 'stuck', 'cpu', 'leftover']
+# An application is disturbed if any of these figures is not 0.
+DISTURBANCES = 'failed', 'lost', 'repeated', 'missed', 'restarts', 'stuck'
 
 Figures = Dict[str, float]
+
+
+class Event(NamedTuple):
+    fault: str   # a do_ method of Injector, or a method of SickTrial
+    server: str  # the role of the server that the fault affects
+    all_servers: bool = False
+    sick: bool = False  # The applications connect to a healthy follower.
+
+
+SERVER_FAULTS = {'stopped': 'stop', 'killed': 'kill', 'frozen': 'pause',
+                 'blackholed': 'isolated', 'cut-off': 'black-hole',
+                 'disk-hangs': 'disk-hangs'}
+EVENTS = {
+    **{'%s-%s' % (role, name): Event(fault, role)
+       for name, fault in SERVER_FAULTS.items()
+       for role in ('leader', 'follower')},
+    'all-paused': Event('pause', 'follower', True),
+    'all-restarted': Event('restart', 'follower', True),
+    'all-down': Event('kill-all', 'follower', True),
+    'dns-down': Event('dns-down', 'follower'),
+    'application-paused': Event('client-pause', 'follower'),
+    'application-killed': Event('client-kill', 'follower'),
+    **{'sick-%s-%s' % (role, fault): Event(fault, role, sick=True)
+       for fault in ('slow-disk', 'stalls', 'slow-link', 'wrong-bit')
+       for role in ('leader', 'follower')},
+}
 
 
 class Cell(NamedTuple):

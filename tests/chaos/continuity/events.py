@@ -1,41 +1,15 @@
-"""The events, which nemesis.py and sick.py inject."""
+"""Injects the faults of the events, except for those of sick.py."""
 
 import signal
 import socket
 import struct
-from typing import Any, Callable, Iterator, NamedTuple
+from typing import Any, Callable, Iterator
 
 import names
 import nemesis
 from continuity.applications import Applications
 
 PAUSE_S = 3
-
-
-class Event(NamedTuple):
-    fault: str   # a do_ method of Injector, or a method of SickTrial
-    server: str  # the role of the server that the fault affects
-    all_servers: bool = False
-    sick: bool = False  # The applications connect to a healthy follower.
-
-
-SERVER_FAULTS = {'stopped': 'stop', 'killed': 'kill', 'frozen': 'pause',
-                 'blackholed': 'isolated', 'cut-off': 'black-hole',
-                 'disk-hangs': 'disk-hangs'}
-EVENTS = {
-    **{'%s-%s' % (role, name): Event(fault, role)
-       for name, fault in SERVER_FAULTS.items()
-       for role in ('leader', 'follower')},
-    'all-paused': Event('pause', 'follower', True),
-    'all-restarted': Event('restart', 'follower', True),
-    'all-down': Event('kill-all', 'follower', True),
-    'dns-down': Event('dns-down', 'follower'),
-    'application-paused': Event('client-pause', 'follower'),
-    'application-killed': Event('client-kill', 'follower'),
-    **{'sick-%s-%s' % (role, fault): Event(fault, role, sick=True)
-       for fault in ('slow-disk', 'stalls', 'slow-link', 'wrong-bit')
-       for role in ('leader', 'follower')},
-}
 
 
 def host_name(address: str) -> str:

@@ -3,13 +3,10 @@
 from typing import List, Sequence
 
 import page
-from continuity.cells import Figures
-from continuity.events import EVENTS
+from continuity.cells import DISTURBANCES, EVENTS, Figures
 from continuity.verdict import Table
 
 APACHE_CLIENTS = 'kazoo', 'curator'
-# An application is disturbed if any of these figures is not 0.
-DISTURBANCES = 'failed', 'lost', 'repeated', 'missed', 'restarts', 'stuck'
 
 
 def describe(table: Table, event: str, clients: Sequence[str]) -> str:

@@ -1,0 +1,102 @@
+"""Measures the pauses of applications during faults and during a replacement
+of ZooKeeper, for the performance page.
+
+The faults need private namespaces, so separate processes run those trials.
+They also need a preloaded library, which static programs ignore, and therefore
+use the build of the source tree instead of the tarball."""
+
+import json
+import os
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any, Sequence
+
+import page
+import rig  # noqa: F401 (adds tests/chaos to the module path)
+from benchlib import Results
+from continuity.cells import DISTURBANCES, EVENTS, Figures
+from harness import SOURCE, processes
+from measurements import Bench, Samples
+from services import Sample
+
+SILENT_FAULTS = {'The server is frozen or unreachable':
+                 ('frozen', 'blackholed'),
+                 'The server is cut off from its peers': ('cut-off',)}
+REPLACED_ZNODES = 100000, 1000000
+DEADLINE_S = 3600
+
+
+def saved_figures(script: str, *arguments: str) -> Any:
+    """Runs a script with --save, and returns what it has saved. A missed
+    target is a result, so only missing figures are an error."""
+    with tempfile.TemporaryDirectory(prefix='outages-') as directory:
+        path = Path(directory, 'figures.json')
+        done = processes.capture(
+            [sys.executable, os.path.join(SOURCE, script), *arguments,
+             '--save', path], merge=True, timeout=DEADLINE_S,
+            env={**os.environ,
+                 'CORRAL_BUILD': os.path.join(SOURCE, 'build-tests', 'gcc')})
+        figures = path.exists() and json.loads(path.read_text())
+    if not figures:
+        raise SystemExit('%s failed:\n%s' % (script, done.stdout))
+    if done.returncode != 0:
+        print(done.stdout, file=sys.stderr)
+    return figures
+
+
+def summarize(cells: Sequence[Figures]) -> Sample:
+    """Returns the longest pause and the share of disturbed applications."""
+    disturbed = sum(any(cell[name] for name in DISTURBANCES) for cell in cells)
+    return {'pause_s': max(cell['pause'] for cell in cells),
+            'disturbed': disturbed / len(cells)}
+
+
+def describe(sample: Sample) -> str:
+    return '%.1f (%.0f%%)' % (sample['pause_s'], 100 * sample['disturbed'])
+
+
+def render_pauses(heading: str, samples: Samples) -> str:
+    return page.table([
+        [heading, *next(iter(samples.values()))],
+        *([title, *(describe(runs[0]) for runs in results.values())]
+          for title, results in samples.items())])
+
+
+def silent_servers(bench: Bench) -> Samples:
+    bench.stop_shared()
+    samples = {}
+    for title, faults in SILENT_FAULTS.items():
+        events = [event for event in EVENTS if event.endswith(faults)]
+        table = saved_figures(
+            'tests/bench/silent_server.py', '--no-etcd',
+            *(['--only', events[0], '--timeouts=4'] if bench.args.trial else
+              ['--only', ','.join(events)]))
+        samples[title] = Results({
+            heading: [summarize([figures for name, figures in table.items()
+                                 if name.endswith(load)])]
+            for heading, load in (('Busy client (s)', 'busy'),
+                                  ('Idle watcher (s)', 'idle'))})
+    return samples
+
+
+def replacement(bench: Bench) -> Samples:
+    """Each round replaces the leader at a different position."""
+    import replace  # This needs kazoo, whereas rendering the page does not.
+
+    bench.stop_shared()
+    return {'{:,}'.format(znodes): Results({'Corral': [
+        replace.measure(znodes, number % 3)
+        for number in range(bench.args.rounds)]})
+        for znodes in map(bench.scaled, REPLACED_ZNODES)}
+
+
+def render_replacement(samples: Samples) -> str:
+    return page.table([
+        ['Znodes', 'Downtime of the second server (s)',
+         'Write pause of kazoo (s)', 'Write pause of Curator (s)'],
+        *([title, *('%.1f (%.1f)' % (
+            page.median(results['Corral'], name),
+            max(run[name] for run in results['Corral']))
+            for name in ('down', 'kazoo', 'curator'))]
+          for title, results in samples.items())])
