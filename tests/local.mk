@@ -117,7 +117,6 @@ EXTRA_DIST += \
 	tests/chaos/continuity/expected.txt \
 	tests/chaos/continuity/producer.py \
 	tests/chaos/continuity/sick.py \
-	tests/chaos/continuity/summary.py \
 	tests/chaos/continuity/trial.py \
 	tests/chaos/continuity/verdict.py \
 	tests/chaos/history.py \

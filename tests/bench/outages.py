@@ -5,12 +5,13 @@ The faults need private namespaces, so separate processes run those trials.
 They also need a preloaded library, which static programs ignore, and therefore
 use the build of the source tree instead of the tarball."""
 
+import functools
 import json
 import os
 import sys
 import tempfile
 from pathlib import Path
-from typing import Any, Sequence
+from typing import Any, Dict, Sequence
 
 import page
 import rig  # noqa: F401 (adds tests/chaos to the module path)
@@ -23,6 +24,19 @@ from services import Sample
 SILENT_FAULTS = {'The server is frozen or unreachable':
                  ('frozen', 'blackholed'),
                  'The server is cut off from its peers': ('cut-off',)}
+REPLACED_ZNODES = 100000, 1000000
+DEADLINE_S = 3600
+APACHE_CLIENTS = 'kazoo', 'curator'
+# Maps each column of the continuity table to its target and its clients.
+COLUMNS = {
+    'ZooKeeper': ('zookeeper', APACHE_CLIENTS),
+    'Corral': ('current', APACHE_CLIENTS),
+    'Corral with the proxy': ('current', ('kazoo-proxy', 'curator-proxy')),
+    'Corral with libcorral': ('current', ('libcorral',))}
+ONE_SERVER = [name for name in EVENTS
+              if name.startswith(('leader', 'follower'))]
+SICK = [name for name, event in EVENTS.items() if event.sick]
+WIDESPREAD = [name for name in EVENTS if name not in ONE_SERVER + SICK]
 REPLACED_ZNODES = 100000, 1000000
 DEADLINE_S = 3600
 
@@ -77,6 +91,27 @@ def silent_servers(bench: Bench) -> Samples:
                                  if name.endswith(load)])]
             for heading, load in (('Busy client (s)', 'busy'),
                                   ('Idle watcher (s)', 'idle'))})
+    return samples
+
+
+def continuity_row(tables: Dict[str, Dict[str, Figures]]) -> Results:
+    """Summarizes the cells of one event, which are given for each target."""
+    return Results({
+        column: [summarize([figures for name, figures in tables[target].items()
+                            if name.split()[1] in clients])]
+        for column, (target, clients) in COLUMNS.items()})
+
+
+def continuity(events: Sequence[str], bench: Bench) -> Samples:
+    bench.stop_shared()
+    samples = {}
+    for event in events[-1:] if bench.args.trial else events:
+        samples['`%s`' % event] = continuity_row({
+            target: bench.attempt(product, functools.partial(
+                saved_figures, 'tests/chaos/test_continuity.py', event,
+                '--benchmark', '--target', target))
+            for product, target in (('Corral', 'current'),
+                                    ('ZooKeeper', 'zookeeper'))})
     return samples
 
 

@@ -8,8 +8,8 @@ docs/reference/performance.md and the table in README.md.
 TARBALL is the static build of a release, and COMMIT is the commit from which
 it was built. corrald, corral and corral-bench come from the tarball. The
 programs that link libcorral are built from this source tree, and so are the
-servers of the section silent-servers. The sustained sections also measure
-CORRALD, the server of an earlier release.
+servers for the continuity test and the silent servers. The sustained sections
+also measure CORRALD, the server of an earlier release.
 
 The run takes about two hours. It needs an idle machine with Java, Maven and
 Go, and the requirements of tests/chaos/continuity/README. The first run also

@@ -171,6 +171,12 @@ def render_recipes(samples: Samples, charts: Charts) -> str:
           for title, results in samples.items())]), rounds_note(samples))
 
 
+def continuity(events: List[str]) -> Section:
+    return Section(
+        lambda bench: outages.continuity(events, bench),
+        lambda samples, charts: outages.render_pauses('Fault', samples))
+
+
 # The sections run in this order. "latency" follows "throughput", so that it
 # reuses the servers that "throughput" has warmed up.
 SECTIONS: Dict[str, Section] = {
@@ -192,6 +198,9 @@ SECTIONS: Dict[str, Section] = {
     'replacement': Section(
         outages.replacement,
         lambda samples, charts: outages.render_replacement(samples)),
+    'one-server-fails': continuity(outages.ONE_SERVER),
+    'widespread-faults': continuity(outages.WIDESPREAD),
+    'sick-servers': continuity(outages.SICK),
 }
 
 

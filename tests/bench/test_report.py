@@ -129,13 +129,20 @@ class Availability(unittest.TestCase):
 
 
 class Outages(unittest.TestCase):
-    def test_a_cell_shows_the_longest_pause_and_the_disturbed_share(
+    def test_a_row_shows_the_longest_pause_and_the_disturbed_share(
             self) -> None:
-        zero = dict.fromkeys(FIGURES, 0.0)
-        cells = [{**zero, **figures} for figures in (
-            {'pause': 2, 'lost': 1}, {'pause': 3, 'cpu': 9})]
-        self.assertEqual(outages.describe(outages.summarize(cells)),
-                         '3.0 (50%)')
+        def cell(client: str, **figures: float) -> Dict[str, Any]:
+            return {'all-down %s lock busy' % client:
+                    {**dict.fromkeys(FIGURES, 0), **figures}}
+
+        row = outages.continuity_row({
+            'zookeeper': cell('kazoo', failed=4),
+            'current': {**cell('kazoo', pause=2, lost=1),
+                        **cell('curator', pause=3, cpu=9),
+                        **cell('kazoo-proxy', pause=1), **cell('libcorral')}})
+        self.assertEqual(
+            outages.render_pauses('Fault', {'Down': row}).splitlines()[2:],
+            ['| Down | 0.0 (100%) | 3.0 (50%) | 1.0 (0%) | 0.0 (0%) |'])
 
 
 class Targets(unittest.TestCase):

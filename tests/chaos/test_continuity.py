@@ -25,7 +25,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 sys.path.append(os.path.join(HERE, '..', 'bench'))
 import names  # noqa: E402
 import netns  # noqa: E402
-from continuity import applications, summary, verdict  # noqa: E402
+from continuity import applications, verdict  # noqa: E402
 from continuity.cells import CELLS, CLIENTS, EVENTS, FIGURES  # noqa: E402
 from continuity.sick import SickTrial  # noqa: E402
 from continuity.trial import ROAMING, Trial  # noqa: E402
@@ -101,8 +101,6 @@ def parse_arguments() -> argparse.Namespace:
         help='also list the cells that are worse than with this target')
     add('--benchmark', action='store_true',
         help='print the figures instead of applying expected.txt')
-    add('--summary', action='store_true', help='print the table of the '
-        'performance page; --against must name the results of ZooKeeper')
     add('--timeout', type=int, default=TIMEOUT_S, metavar='SECONDS',
         help='the session timeout of a benchmark, from 2 to 40')
     add('--tls', action='store_true', help='connect to the servers with TLS, '
@@ -121,12 +119,6 @@ def parse_arguments() -> argparse.Namespace:
     for name in args.target, *args.against:
         if name not in TARGETS and not os.path.isfile(name):
             parser.error('unknown target "%s" (see --help)' % name)
-    if args.summary and (
-            not args.benchmark or args.target == 'zookeeper' or
-            len(args.against) != 1 or
-            args.against[0] in set(TARGETS) - {'zookeeper'}):
-        parser.error('--summary requires --benchmark, a Corral target, and '
-                     'one --against with "zookeeper" or its saved results')
     if args.timeout != TIMEOUT_S and not (args.benchmark and
                                           2 <= args.timeout <= 40):
         parser.error('--timeout requires --benchmark and a value from 2 to 40')
@@ -158,8 +150,6 @@ def main() -> int:
         other = get_table(args, name, top, findings)
         if args.benchmark and name == 'zookeeper':
             findings += verdict.check_sick_pauses(table, other)
-        if args.summary:
-            print(summary.markdown(table, other))
         worse = verdict.worse_cells(table, other)
         print_all('WORSE', worse)
         print('%d cells are worse than with %s' % (len(worse), name))

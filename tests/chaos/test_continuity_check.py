@@ -8,7 +8,7 @@ from typing import Optional, Tuple
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 sys.path.append(os.path.join(HERE, '..', 'bench'))
-from continuity import cells, summary, verdict  # noqa: E402
+from continuity import cells, verdict  # noqa: E402
 from harness import named_tests  # noqa: E402
 from harness.checks import equal  # noqa: E402
 
@@ -102,18 +102,6 @@ def test_a_sick_follower_or_disk_is_compared_with_zookeeper() -> None:
                                 ('sick-leader-slow-link', 9, 0)):
         equal(len(verdict.check_sick_pauses(
             table(event, pause=pause), table(event, pause=1))), count, event)
-
-
-def test_the_summary_shows_the_longest_pause_and_the_disturbed_share() -> None:
-    def cell(client: str, **figures: float) -> verdict.Table:
-        return {'all-down %s lock busy' % client:
-                {**dict.fromkeys(cells.FIGURES, 0), **figures}}
-
-    corral = {**cell('kazoo', pause=2, lost=1), **cell('kazoo-proxy', pause=1),
-              **cell('curator', pause=3, cpu=9)}
-    zookeeper = cell('kazoo', failed=4)
-    equal(summary.markdown(corral, zookeeper).splitlines()[2:],
-          ['| `all-down` | 0.0 (100%) | 3.0 (50%) | 1.0 (0%) | - |'])
 
 
 if __name__ == '__main__':
