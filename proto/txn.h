@@ -43,12 +43,12 @@ struct txn {
      *
      * ptr is NULL if the author is not recorded. A change to znodes is then
      * attributed to the session's most recent author in the same window (see
-     * TXN_WHO_WINDOW_BITS), if any, and a session close has no author. Records
-     * from releases up to 0.2.0 lack this field. */
+     * TXN_WHO_WINDOW_BITS), if any, and a session close has no author. Old
+     * records lack this field (see docs/internals/disk-format.md). */
     struct slice who;
     /* In the first transaction of an epoch, the epoch's random tag (see
-     * proto/epoch_table.h). 0 in all other transactions, and in those that a
-     * leader of release 0.4.0 or older, a migration or a recovery wrote. */
+     * proto/epoch_table.h). 0 in all other transactions, in old records, and in
+     * the transactions that a migration or a recovery wrote. */
     uint64_t epoch_tag;
     enum zk_op op;
     /* The operation that the client requested. CREATE, CREATE2,

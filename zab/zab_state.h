@@ -107,8 +107,8 @@ struct learner_sync {
     /* True if the learner reported that it still needs a membership record. */
     bool joining;
     /* True if the learner's history includes our last membership record, but
-     * the learner does not know it. This happens with a checkpoint from release
-     * 0.4.0 or older, which omits a static record. */
+     * the learner does not know it. This happens with an old checkpoint, which
+     * omits a static record (see docs/internals/disk-format.md). */
     bool lacks_record;
     /* The hash of the voters in the learner's zoo.cfg, or 0 if unknown. */
     uint64_t configured_voters;

@@ -136,7 +136,7 @@ void admin_unfreeze_replica(struct admin_job *job);
  * current time slice. The command should then return false, so that it
  * continues in the next slice. */
 bool admin_slice_expired(struct admin_job *job);
-/* Appends the version string, such as "3.10.0-corral-0.7.0, built on 2026-11-21
+/* Appends the version string, such as "3.10.0-corral-0.8.0, built on 2026-11-21
  * 09:46 UTC". */
 void admin_version(struct buf *out);
 /* Appends a number rounded to four decimal places in Java's format, such as
@@ -162,7 +162,7 @@ const struct admin_command *admin_find_page(const char *path);
 const struct admin_command *admin_command_at(size_t index);
 
 /* Prometheus labels for the versions, such as
- * version="0.7.0",zookeeper="3.10.0". Defined in version.c. */
+ * version="0.8.0",zookeeper="3.10.0". Defined in version.c. */
 extern const char admin_version_labels[];
 
 /* The command implementations, grouped by source file. */

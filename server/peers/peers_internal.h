@@ -591,8 +591,8 @@ void peer_name_start_lookup(struct net_peer *net, size_t member);
 /* Blocks for a short time until the member's host name has an address. */
 void peer_name_wait(struct net_peer *net, size_t member);
 /* Uses the address that a member connected from if its configured host is a
- * loopback address. A membership record from release 0.2.0 can contain such an
- * address. */
+ * loopback address. An old membership record can contain such an address (see
+ * docs/internals/disk-format.md). */
 void peer_name_use_source_address(struct peer_member *member,
                                   const struct sockaddr_storage *from);
 /* Moves an address that worked to the front, so that it is tried first next
