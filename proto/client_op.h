@@ -182,9 +182,9 @@ enum zk_members_action {
      * lines. */
     ZK_MEMBERS_ADD = 1,
     ZK_MEMBERS_REMOVE, /* Removes servers. The list has server numbers. */
-    /* Makes the membership dynamic without changing the members. The tools
-     * and Kubernetes pods of the previous release send this action during a
-     * rolling upgrade. The list of servers is empty. */
+    /* Makes the membership dynamic without changing the members. Older tools
+     * and Kubernetes pods send this action during a rolling upgrade. The list
+     * of servers is empty. */
     ZK_MEMBERS_UPGRADE,
     /* Transfers leadership. The list has the number of the new leader. */
     ZK_MEMBERS_LEAD,

@@ -37,8 +37,6 @@ ONE_SERVER = [name for name in EVENTS
               if name.startswith(('leader', 'follower'))]
 SICK = [name for name, event in EVENTS.items() if event.sick]
 WIDESPREAD = [name for name in EVENTS if name not in ONE_SERVER + SICK]
-REPLACED_ZNODES = 100000, 1000000
-DEADLINE_S = 3600
 
 
 def saved_figures(script: str, *arguments: str) -> Any:
@@ -67,7 +65,9 @@ def summarize(cells: Sequence[Figures]) -> Sample:
 
 
 def describe(sample: Sample) -> str:
-    return '%.1f (%.0f%%)' % (sample['pause_s'], 100 * sample['disturbed'])
+    """Shows 0% only if no application was disturbed."""
+    percent = 100 * sample['disturbed']
+    return '%.1f (%.0f%%)' % (sample['pause_s'], percent and max(percent, 1))
 
 
 def render_pauses(heading: str, samples: Samples) -> str:

@@ -222,6 +222,12 @@ def parse_arguments() -> argparse.Namespace:
         if found.returncode != 0:
             parser.error('--commit: cannot find %s in git' % args.commit)
         args.commit = found.stdout.strip()
+        if not args.output and output(
+                'git', '-C', SOURCE, 'diff', '--name-only', args.commit, '--',
+                '*.c', '*.h', ':!tests'):
+            parser.error('--commit: the C files of this tree differ from %s, '
+                         'and some sections measure this tree (check out that '
+                         'commit, or use --output)' % args.commit)
     vars(args).update(TRIAL if args.trial else FULL, corrald=CORRALD,
                       config=[])
     return args

@@ -144,6 +144,10 @@ class Outages(unittest.TestCase):
             outages.render_pauses('Fault', {'Down': row}).splitlines()[2:],
             ['| Down | 0.0 (100%) | 3.0 (50%) | 1.0 (0%) | 0.0 (0%) |'])
 
+    def test_a_single_disturbed_application_is_never_hidden(self) -> None:
+        self.assertEqual(outages.describe({'pause_s': 1, 'disturbed': 0.003}),
+                         '1.0 (1%)')
+
 
 class Targets(unittest.TestCase):
     def test_a_target_is_checked_against_the_median_per_round_ratio(
