@@ -62,14 +62,15 @@ CLEANFILES += proto/peer.pb-c.c proto/peer.pb-c.h \
 	proto/record.pb-c.c proto/record.pb-c.h
 EXTRA_DIST += proto/peer.proto proto/record.proto
 
+# protoc-c 1.3 prefixes struct tags with an underscore. Remove it, because pb.h
+# and pb_quick.h declare some of the tags.
+generate_pb = $(MKDIR_P) proto && \
+	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. $(@:.pb-c.c=.proto) && \
+	$(SED) -i 's/ _\([A-Z][a-z]*__\)/ \1/' $(@:.c=.h)
 proto/peer.pb-c.c: proto/peer.proto
-	$(AM_V_GEN)$(MKDIR_P) proto && \
-	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. proto/peer.proto
-# protoc-c 1.3 prefixes the struct tags that pb.h declares with an underscore.
+	$(AM_V_GEN)$(generate_pb)
 proto/record.pb-c.c: proto/record.proto
-	$(AM_V_GEN)$(MKDIR_P) proto && \
-	$(PROTOC_C) --proto_path=$(srcdir) --c_out=. proto/record.proto && \
-	$(SED) -i 's/ _Disk__/ Disk__/' proto/record.pb-c.h
+	$(AM_V_GEN)$(generate_pb)
 # protoc-c generates each header together with its .c file. If a header is
 # missing, generate both files again.
 proto/peer.pb-c.h: proto/peer.pb-c.c
