@@ -10,6 +10,7 @@ The logs are kept in
 build-tests/packages/RELEASE/commands/corral/build-tests/logs."""
 
 import os
+import shutil
 import subprocess
 import sys
 
@@ -28,6 +29,7 @@ build/corral get /greeting && echo
 build/corral lock /locks/deploy -- echo lock acquired
 kill $!
 wait $!'''
+LOCAL_CAS = '/usr/local/share/ca-certificates'
 
 
 def main() -> int:
@@ -36,6 +38,8 @@ def main() -> int:
                  '|'.join(debian.RELEASES))
     debian.own_mounts()
     tree = Debian(sys.argv[1], 'commands')
+    # pip must trust the same CAs as on this machine, which may use a proxy.
+    shutil.copytree(LOCAL_CAS, tree.root + LOCAL_CAS, dirs_exist_ok=True)
     debian.run('git', 'clone', '--quiet', debian.SOURCE, tree.root + '/corral')
     tree.mount(os.path.join(debian.PLACE, tree.release, 'ccache'),
                '/corral/build-tests/ccache')
