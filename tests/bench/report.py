@@ -11,7 +11,7 @@ programs that link libcorral are built from this source tree, and so are the
 servers for the continuity test and the silent servers. The sustained sections
 also measure CORRALD, the server of an earlier release.
 
-The run takes about two hours. It needs an idle machine with Java, Maven and
+The run takes over two hours. It needs an idle machine with Java, Maven and
 Go, and the requirements of tests/chaos/continuity/README. The first run also
 downloads ZooKeeper and compiles etcd, into build-tests/bench.
 
